@@ -19,10 +19,10 @@ func nameSeparator(list []payload.Sample) string {
 	phrase := func(p string) bool { return strings.ContainsAny(strings.TrimSpace(p), " \"\n") }
 	for _, separator := range []string{",", ";", "|", ":", " "} {
 		n := 0
-		first := map[string]string{}
+		firstNameByTopic := map[string]string{}
 		names := map[string]int{}
-		rests := map[string]bool{}
-		differ := false
+		lastParts := map[string]bool{}
+		namesVary := false
 		for _, s := range list {
 			parts := strings.Split(strings.TrimSpace(string(s.Payload)), separator)
 			n = cmp.Or(n, len(parts))
@@ -33,17 +33,17 @@ func nameSeparator(list []payload.Sample) string {
 				break
 			}
 
-			first[s.Topic] = cmp.Or(first[s.Topic], parts[0])
-			differ = differ || first[s.Topic] != parts[0]
+			firstNameByTopic[s.Topic] = cmp.Or(firstNameByTopic[s.Topic], parts[0])
+			namesVary = namesVary || firstNameByTopic[s.Topic] != parts[0]
 			names[parts[0]] = names[parts[0]] + 1
-			rests[parts[n-1]] = true
+			lastParts[parts[n-1]] = true
 		}
 
-		namesRecur := differ && len(names) < len(list)
-		if n == 0 || !namesRecur || len(rests) < 2 {
+		namesRecur := namesVary && len(names) < len(list)
+		if n == 0 || !namesRecur || len(lastParts) < 2 {
 			continue
 		}
-		if separator != " " || (len(names) > 2 && !slices.ContainsFunc(slices.Collect(maps.Keys(rests)), isProse)) {
+		if separator != " " || (len(names) > 2 && !slices.ContainsFunc(slices.Collect(maps.Keys(lastParts)), isProse)) {
 			return separator
 		}
 	}
@@ -58,26 +58,26 @@ func isProse(word string) bool {
 // dropShortLines drops lines with fewer values than usual, as the agent will. All lines stay if some senders never
 // write more, or if the length varies widely.
 func (a *grouper) dropShortLines(g *model.Group) {
-	most := 0
-	senders := map[string]int{}
+	maxValues := 0
+	maxBySender := map[string]int{}
 	for _, s := range g.Samples {
 		for _, d := range s.Docs {
-			who := s.Topic
+			sender := s.Topic
 			if len(d.Members) > 0 && payload.NotNumber(d.Members[0].Text) &&
 				!vocab.DateLike.MatchString(d.Members[0].Text) {
-				who += " " + d.Members[0].Text
+				sender += " " + d.Members[0].Text
 			}
-			most = max(most, len(d.Members))
-			senders[who] = max(senders[who], len(d.Members))
+			maxValues = max(maxValues, len(d.Members))
+			maxBySender[sender] = max(maxBySender[sender], len(d.Members))
 		}
 	}
 
 	full := slices.DeleteFunc(slices.Clone(g.Samples), func(s payload.Sample) bool {
-		return slices.ContainsFunc(s.Docs, func(d decode.Value) bool { return len(d.Members) < most })
+		return slices.ContainsFunc(s.Docs, func(d decode.Value) bool { return len(d.Members) < maxValues })
 	})
 	topic := prose.Clean(model.TopicPattern(g.Levels), 50)
-	if (len(full)*3 < len(g.Samples)*2 && !haveShifted(g.Samples, most)) ||
-		slices.ContainsFunc(slices.Collect(maps.Values(senders)), func(n int) bool { return n < most }) {
+	if (len(full)*3 < len(g.Samples)*2 && !haveShiftedValues(g.Samples, maxValues)) ||
+		slices.ContainsFunc(slices.Collect(maps.Values(maxBySender)), func(n int) bool { return n < maxValues }) {
 		a.Note(model.ValueLost, "", "topic `%s`: the CSV lines have different numbers of values. All are stored, "+
 			"with the values assigned to columns from left to right. That is correct if only the last values are "+
 			"omitted. If values in the middle can be missing, make the device send an empty field for each, or the "+
@@ -89,12 +89,12 @@ func (a *grouper) dropShortLines(g *model.Group) {
 	a.Note(model.ValueLost, "", "topic `%s`: lines with fewer than %d values are rejected, because their values "+
 		"could land in the wrong columns. If only trailing values are omitted, delete the line `values: %[2]d` in %s",
 		topic,
-		most,
+		maxValues,
 		model.EdgeFile)
 }
 
-// haveShifted reports values missing mid-line: each short line ends like the previous full line, at an earlier index.
-func haveShifted(list []payload.Sample, full int) (shifted bool) {
+// haveShiftedValues reports values missing mid-line: each short line ends like the previous full line, at an earlier index.
+func haveShiftedValues(list []payload.Sample, full int) (shifted bool) {
 	before := map[string][]decode.Value{} // by topic
 	for _, s := range list {
 		for _, d := range s.Docs {

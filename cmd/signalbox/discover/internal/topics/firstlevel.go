@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	minSiblings = 3   // similar first levels that are devices whatever their names
-	minPrefix   = 3   // length of a meaningful common prefix
-	mostTopics  = 0.6 // share of common topics in similar subtrees
+	minSiblings        = 3   // similar first levels that are devices whatever their names
+	minPrefix          = 3   // length of a meaningful common prefix
+	minTopicSimilarity = 0.6 // share of common topics in similar subtrees
 )
 
 // firstLevelMayVary reports whether the first topic level may be a wildcard. It needs more evidence than other levels,
@@ -43,7 +43,7 @@ func (a *grouper) firstLevelMayVary(set []*Node) bool {
 	if ids*2 >= len(set) || len(set) >= minSiblings || distinctiveTopics(set) {
 		return true
 	}
-	samePayloads := sameMessages(set) || sameMeasurements(set) || sameLines(set)
+	samePayloads := sameMessages(set) || sameMeasurements(set) || sameLineProtocolTopics(set)
 	return samePayloads || similarSubtrees(set)
 }
 
@@ -78,8 +78,8 @@ func sameMeasurements(set []*Node) bool {
 		})
 }
 
-// sameLines reports names with line protocol on the same topics below them.
-func sameLines(set []*Node) bool {
+// sameLineProtocolTopics reports names with line protocol on the same topics below them.
+func sameLineProtocolTopics(set []*Node) bool {
 	var lines func(n *Node) bool
 	lines = func(n *Node) bool {
 		return !slices.ContainsFunc(n.samples, func(s payload.Sample) bool { return s.Lines == "" }) &&
@@ -98,18 +98,18 @@ func similarSubtrees(set []*Node) bool {
 	start := vocab.CommonStart(names)
 
 	return !slices.ContainsFunc(set, func(n *Node) bool {
-		share, common := vocab.Similarity(paths(set[0]), paths(n))
+		share, common := vocab.Similarity(topicPaths(set[0]), topicPaths(n))
 		if len(start) < minPrefix {
-			return share < mostTopics || common < 4
+			return share < minTopicSimilarity || common < 4
 		}
-		dissimilar := share < mostTopics || common < 3
+		dissimilar := share < minTopicSimilarity || common < 3
 		weakMatch := share < 1 || (common < 2 && !strings.ContainsAny(start, "-_"))
 		return dissimilar && weakMatch
 	})
 }
 
-// paths are the topics below a node.
-func paths(n *Node) map[string]bool {
+// topicPaths are the topics below a node.
+func topicPaths(n *Node) map[string]bool {
 	out := map[string]bool{}
 	for path := range n.shapes() {
 		out[path] = true

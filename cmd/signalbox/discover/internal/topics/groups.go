@@ -28,11 +28,11 @@ func (a *grouper) skip(u model.Unread) {
 // buildGroups groups messages by topic pattern and format.
 func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 	root := &Node{}
-	a.findNodes(messages)
+	a.findFirstLevelDevices(messages)
 	ofProduct := map[string]bool{} // by topic: its last level names a value of a known product
 	for _, s := range messages {
 		m := s.Message
-		levels, d := a.recognise(m.Topic)
+		levels, d := a.knownLevels(m.Topic)
 		if d != nil && d.Skip != "" {
 			a.skip(model.Unread{Topic: d.Pattern, Why: d.Skip + " (" + d.Name + ")", Messages: 1})
 			continue
@@ -56,30 +56,30 @@ func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 		}
 
 		n := root
-		who := ""
+		devicePath := ""
 		for _, l := range levels {
 			n = n.child(l)
 			if l.Variable {
-				who += "/" + strings.Join(l.Names, "")
-			} else if who != "" {
-				n.addParent(who)
+				devicePath += "/" + strings.Join(l.Names, "")
+			} else if devicePath != "" {
+				n.addParent(devicePath)
 			}
 		}
 		n.samples = append(n.samples, s)
 	}
 
 	byFilter := map[string]*model.Group{}
-	a.branch(root, nil, func(levels []model.Level, n *Node) {
-		one := ShapeOf(n.samples)
-		nameLevels(levels, one.plain != nil && one.Keys == nil)
-		_, d := a.recognise(n.samples[0].Topic)
+	a.walkPatterns(root, nil, func(levels []model.Level, n *Node) {
+		leafShape := ShapeOf(n.samples)
+		nameLevels(levels, leafShape.plain != nil && leafShape.Keys == nil)
+		_, d := a.knownLevels(n.samples[0].Topic)
 		for _, g := range a.splitByFormat(&model.Group{Levels: levels, Samples: n.samples, Profile: d}) {
 			key := model.TopicFilter(levels) + "\x00" + g.Format.Name + g.Format.Packed + g.Format.Message +
 				g.Format.Separator + g.Format.Encoding + fmt.Sprint(g.Shared, g.Format.List)
-			if have := byFilter[key]; have != nil { // names in one place that look different
-				have.Samples = append(have.Samples, g.Samples...)
-				for i := range have.Levels {
-					have.Levels[i].Names = append(have.Levels[i].Names, levels[i].Names...)
+			if existing := byFilter[key]; existing != nil { // names in one place that look different
+				existing.Samples = append(existing.Samples, g.Samples...)
+				for i := range existing.Levels {
+					existing.Levels[i].Names = append(existing.Levels[i].Names, levels[i].Names...)
 				}
 				continue
 			}
@@ -164,7 +164,7 @@ func markerField(g *model.Group) (where string) {
 // splitByFormat splits a group by payload format.
 func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	if slices.ContainsFunc(g.Samples, func(s payload.Sample) bool { return s.Format == model.RawForm }) {
-		return a.asBytes(g)
+		return a.splitRawTopics(g)
 	}
 	if fixes := asNMEA(g); fixes != nil {
 		a.noteSentences(g)
@@ -172,10 +172,10 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	}
 
 	var text []payload.Sample
-	ownTexts := map[payload.Format]bool{}
-	if spoken := func(s payload.Sample) bool {
+	textFormats := map[payload.Format]bool{}
+	if isSpacedPairs := func(s payload.Sample) bool {
 		return s.Format.Name == "pairs" && s.Format.Separator == " "
-	}; slices.ContainsFunc(g.Samples, spoken) {
+	}; slices.ContainsFunc(g.Samples, isSpacedPairs) {
 		for i, s := range g.Samples { // read ambiguous payloads like the others
 			if t := s.As("pairs", " "); s.Format.Name != "json" && payload.AreSpoken(t.Docs) {
 				g.Samples[i] = t
@@ -211,7 +211,7 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 		case f.Name == "json" || f.Name == "line_protocol":
 			out = append(out, &part)
 		default:
-			ownTexts[f] = true
+			textFormats[f] = true
 			text = append(text, part.Samples...)
 		}
 	}
@@ -223,19 +223,19 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	part := *g
 	part.Format = text[0].Format
 	part.Samples = text
-	if usual := slices.DeleteFunc(slices.Clone(text), func(s payload.Sample) bool {
+	if sameFormat := slices.DeleteFunc(slices.Clone(text), func(s payload.Sample) bool {
 		return s.Format != part.Format
-	}); part.Format.Name == "pairs" && len(usual)*4 >= len(text)*3 { // beside a greeting at the start
-		part.Samples = usual
-		ownTexts = nil
+	}); part.Format.Name == "pairs" && len(sameFormat)*4 >= len(text)*3 { // beside a greeting at the start
+		part.Samples = sameFormat
+		textFormats = nil
 	}
 
-	mixed := len(ownTexts) > 1 // sometimes a value, sometimes a sentence with commas
-	word := false
+	mixed := len(textFormats) > 1 // sometimes a value, sometimes a sentence with commas
+	wordAmongJSON := false
 	if len(out) > 0 {
-		word = out[0].Format.Name != "json" || mixed || !hasSeveralValues(&part)
+		wordAmongJSON = out[0].Format.Name != "json" || mixed || !hasSeveralValues(&part)
 	}
-	if mixed || word || onlyLooksLikeCSV(&part) {
+	if mixed || wordAmongJSON || onlyLooksLikeCSV(&part) {
 		part.Format = payload.Format{Name: "text", Encoding: text[0].Format.Encoding}
 		for i := range part.Samples {
 			s := &part.Samples[i]
@@ -255,7 +255,7 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	if part.Format.Name == "csv" && !part.Format.Header && part.LineLength() == 0 {
 		a.dropShortLines(&part)
 	}
-	if word { // a word among JSON messages: read as JSON, so that the others are not taken for it
+	if wordAmongJSON { // a word among JSON messages: read as JSON, so that the others are not taken for it
 		part.Shared = true
 		part.Format.Name = "json"
 	}
@@ -268,7 +268,7 @@ func onlyLooksLikeCSV(g *model.Group) bool {
 	if g.Format.Name != "csv" {
 		return false
 	}
-	return (g.Format.Separator == " " && g.LineLength() == 0) || model.HaveDecimalComma(texts(g))
+	return (g.Format.Separator == " " && g.LineLength() == 0) || model.HaveDecimalComma(payloadTexts(g))
 }
 
 // hasSeveralValues reports text that holds readings rather than a greeting: pairs, CSV or lines with changing numbers.
@@ -276,7 +276,7 @@ func hasSeveralValues(g *model.Group) bool {
 	first := string(g.Samples[0].Payload)
 	several := g.Format.Name != "text" ||
 		(strings.Contains(strings.TrimSpace(first), "\n") && !strings.ContainsAny(first, "[<=;")) // which no fallback gets
-	return several && slices.ContainsFunc(texts(g), func(text string) bool {
+	return several && slices.ContainsFunc(payloadTexts(g), func(text string) bool {
 		return vocab.DigitsOf(text) != vocab.DigitsOf(first)
 	})
 }
@@ -294,8 +294,8 @@ func joinEmptyLists(g *model.Group) {
 	}
 }
 
-// texts returns the payloads of a group.
-func texts(g *model.Group) (out []string) {
+// payloadTexts returns the payloads of a group.
+func payloadTexts(g *model.Group) (out []string) {
 	for _, s := range g.Samples {
 		out = append(out, string(s.Payload))
 	}
@@ -344,33 +344,33 @@ func splitProtobufTypes(list []*model.Group) (out []*model.Group) {
 			continue
 		}
 
-		of := map[string]*model.Group{}
+		byFilter := map[string]*model.Group{}
 		for _, s := range g.Samples { // one by one, its names become fixed levels
 			levels := slices.Clone(g.Levels)
 			parts := strings.Split(s.Topic, "/")
 			for i := 0; i < len(levels) && !levels[i].Rest && slices.ContainsFunc(others, func(o *model.Group) bool {
-				return sendsOn(o, levels)
+				return hasMatchingTopic(o, levels)
 			}); i++ {
 				levels[i] = model.Level{Text: parts[i]}
 			}
 
-			if of[model.TopicFilter(levels)] == nil {
-				of[model.TopicFilter(levels)] = &model.Group{Levels: levels, Format: g.Format}
-				out = append(out, of[model.TopicFilter(levels)])
+			if byFilter[model.TopicFilter(levels)] == nil {
+				byFilter[model.TopicFilter(levels)] = &model.Group{Levels: levels, Format: g.Format}
+				out = append(out, byFilter[model.TopicFilter(levels)])
 			}
-			of[model.TopicFilter(levels)].Samples = append(of[model.TopicFilter(levels)].Samples, s)
+			byFilter[model.TopicFilter(levels)].Samples = append(byFilter[model.TopicFilter(levels)].Samples, s)
 		}
 	}
 	return out
 }
 
-func sendsOn(g *model.Group, levels []model.Level) bool {
+func hasMatchingTopic(g *model.Group, levels []model.Level) bool {
 	topics, _ := decode.ParseTopics([]string{model.TopicFilter(levels)})
 	return slices.ContainsFunc(g.Samples, func(s payload.Sample) bool { return topics.Has(s.Topic) })
 }
 
-// asBytes makes a group of raw payloads. If only some topics are raw, each of them gets its own mapping.
-func (a *grouper) asBytes(g *model.Group) (out []*model.Group) {
+// splitRawTopics makes a group of raw payloads. If only some topics are raw, each of them gets its own mapping.
+func (a *grouper) splitRawTopics(g *model.Group) (out []*model.Group) {
 	rest := *g
 	byTopic := map[string]*model.Group{}
 	rest.Samples = slices.DeleteFunc(slices.Clone(g.Samples), func(s payload.Sample) bool {

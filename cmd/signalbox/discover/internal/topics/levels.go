@@ -25,8 +25,8 @@ func Fits(d model.Devices, topic []string) bool {
 	return true
 }
 
-// mark applies a --devices pattern to the levels of a matching topic.
-func mark(d model.Devices, topic []string, levels []model.Level) {
+// applyDevicePattern applies a --devices pattern to the levels of a matching topic.
+func applyDevicePattern(d model.Devices, topic []string, levels []model.Level) {
 	parts := strings.Split(string(d), "/")
 	for i := range levels {
 		switch want := parts[min(i, len(parts)-1)]; {
@@ -50,7 +50,7 @@ func declaredLevels(list []model.Devices, topic string) (levels []model.Level) {
 			if levels == nil {
 				levels = PlainLevels(parts)
 			}
-			mark(d, parts, levels)
+			applyDevicePattern(d, parts, levels)
 		}
 	}
 	return levels

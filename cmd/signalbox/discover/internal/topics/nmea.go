@@ -45,7 +45,7 @@ func asNMEA(g *model.Group) *model.Group {
 // noteSentences reports the NMEA sentences that get no columns.
 func (a *grouper) noteSentences(g *model.Group) {
 	var names []string
-	for _, text := range texts(g) {
+	for _, text := range payloadTexts(g) {
 		for line := range strings.Lines(text) {
 			name, _, found := strings.Cut(line, ",")
 			unread := found && !vocab.FixTerm.MatchString(name)

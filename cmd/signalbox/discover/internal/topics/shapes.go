@@ -45,14 +45,14 @@ func ShapeOf(list []payload.Sample) *shape {
 				s.numbers = map[string]bool{}
 			}
 			payload.KeysOf(&m.Docs[i], "", s.Keys)
-			numbersOf(&m.Docs[i], s.numbers)
+			collectNumericFields(&m.Docs[i], s.numbers)
 		}
 	}
 	return s
 }
 
-// numbersOf collects the numeric fields of a document, except IDs, times and message counters.
-func numbersOf(v *decode.Value, out map[string]bool) {
+// collectNumericFields collects the numeric fields of a document, except IDs, times and message counters.
+func collectNumericFields(v *decode.Value, out map[string]bool) {
 	for i := range v.Members {
 		m := &v.Members[i]
 		name := vocab.Snake(m.Key)
@@ -60,7 +60,7 @@ func numbersOf(v *decode.Value, out map[string]bool) {
 		if measured && !vocab.NotAveraged.MatchString(name) && !vocab.ValueAttribute.MatchString(name) {
 			out[name] = true
 		}
-		numbersOf(m, out)
+		collectNumericFields(m, out)
 	}
 }
 
@@ -88,9 +88,9 @@ func fewCommonMeasurements(s, t map[string]*shape) bool {
 }
 
 // sameFields reports messages with similar fields. CSV lines always look alike, so they count only for related topics.
-func sameFields(x, y map[string]bool, near bool) bool {
+func sameFields(x, y map[string]bool, related bool) bool {
 	share, _ := vocab.Similarity(x, y)
-	return share >= halfOfFields && (near || !x["/+"])
+	return share >= halfOfFields && (related || !x["/+"])
 }
 
 // groupsDevices reports a word with an ID or several names below it.
@@ -172,8 +172,8 @@ func sameTopics(s, t map[string]*shape) bool {
 	})
 }
 
-// measurements returns the last level and depth of each single-value topic, or nil if there are other topics.
-func measurements(shapes map[string]*shape) map[string]bool {
+// measurementTopics returns the last level and depth of each single-value topic, or nil if there are other topics.
+func measurementTopics(shapes map[string]*shape) map[string]bool {
 	out := map[string]bool{}
 	for path, s := range shapes {
 		at := strings.LastIndexByte(path, '/')
@@ -190,10 +190,10 @@ func measurements(shapes map[string]*shape) map[string]bool {
 func onlyShape(s map[string]*shape) (out *shape) {
 	for path, sh := range s {
 		last := strings.TrimPrefix(path, "/")
-		switch says := !slices.Contains([]string{"", "state", "value", "raw", "get"}, last) &&
+		switch meaningful := !slices.Contains([]string{"", "state", "value", "raw", "get"}, last) &&
 			(sh.plain == nil || !vocab.NeutralLevel.MatchString(last)); {
 		case len(s) > 1 && sh.plain != nil && vocab.UnitName.MatchString(vocab.Snake(last)):
-		case out != nil || says:
+		case out != nil || meaningful:
 			return nil
 		default:
 			out = sh

@@ -24,7 +24,7 @@ func neverAlike(x, y *Node) bool {
 	case x.payloadRepeatsKind() && y.payloadRepeatsKind():
 		return true
 	}
-	return x.standsApart(y) || y.standsApart(x) || differentKinds(x, y)
+	return x.isProgramLevelUnlike(y) || y.isProgramLevelUnlike(x) || differentKinds(x, y)
 }
 
 // areTwins reports siblings with the same topics and related names, whatever the names mean.
@@ -54,13 +54,13 @@ func (a *grouper) alike(n, x, y *Node) bool {
 	t := y.shapes()
 	one := onlyShape(s)
 	other := onlyShape(t)
-	switch each := onEachDevice(x, y); {
+	switch underSeveralParents := bothUnderSeveralParents(x, y); {
 	case neverAlike(x, y):
 		return false
 	case one != nil && other != nil:
-		measured := vocab.IsMeasured(n.Text) && (!each || isCoreQuantity(n.Text))
-		return a.alikeMessages(x, y, one, other, measured || (n.Quantity && !each))
-	case each && neitherIsID(x, y) && !sameTopics(s, t): // parts of one device
+		measured := vocab.IsMeasured(n.Text) && (!underSeveralParents || isCoreQuantity(n.Text))
+		return a.alikeMessages(x, y, one, other, measured || (n.Quantity && !underSeveralParents))
+	case underSeveralParents && neitherIsID(x, y) && !sameTopics(s, t): // parts of one device
 		return false
 	case areTwins(x, y):
 		return true
@@ -72,13 +72,13 @@ func (a *grouper) alike(n, x, y *Node) bool {
 
 	common := 0
 	root := n.Text == "" && !n.Variable // first levels are usually unrelated
-	near := !root || (x.isID() && y.isID())
+	related := !root || (x.isID() && y.isID())
 	for path := range s {
 		u := t[path]
 		if u == nil || (u.Keys == nil) != (s[path].Keys == nil) || disjointMessages(x, y, path) {
 			continue
 		}
-		if near || strings.Trim(path, "/+") != "" || sameFields(s[path].Keys, u.Keys, near) {
+		if related || strings.Trim(path, "/+") != "" || sameFields(s[path].Keys, u.Keys, related) {
 			common++
 		}
 	}
@@ -86,14 +86,14 @@ func (a *grouper) alike(n, x, y *Node) bool {
 		return common*2 >= min(len(s), len(t))
 	}
 
-	if sameFields(allKeys(s), allKeys(t), near) {
+	if sameFields(allKeys(s), allKeys(t), related) {
 		return true
 	}
 
-	m := measurements(s)
+	m := measurementTopics(s)
 	// kitchen/fridge/power, hall/lamp/power
 	givenNames := !vocab.IsKnownWord(x.Text) && !vocab.IsKnownWord(y.Text)
-	return givenNames && len(m) > 0 && maps.Equal(m, measurements(t))
+	return givenNames && len(m) > 0 && maps.Equal(m, measurementTopics(t))
 }
 
 // manyFields is how many equal fields make two messages of one kind, whatever their topics are called.
@@ -118,7 +118,7 @@ func (a *grouper) alikeMessages(x, y *Node, s, t *shape, measured bool) bool {
 		return alikeKnownWords(x, y, s, t)
 	}
 
-	mayBeDevices := !onEachDevice(x, y) || vocab.SameStem(x.Text, y.Text) // what every device has is a measurement
+	mayBeDevices := !bothUnderSeveralParents(x, y) || vocab.SameStem(x.Text, y.Text) // what every device has is a measurement
 	switch ids := x.isID() && y.isID() && mayBeDevices; {
 	case neitherIsID(x, y) && disjointMeasurements(s, t):
 		return false
@@ -165,7 +165,7 @@ func alikeObjects(x, y *Node, s, t *shape, ids bool) bool {
 	if sharedWords && share < halfOfFields && len(s.numbers)+len(t.numbers) > 0 { // live and end, of each charger
 		return false
 	}
-	if s.Keys["/+0"] && !ids && onEachDevice(x, y) { // lists that every device has are values
+	if s.Keys["/+0"] && !ids && bothUnderSeveralParents(x, y) { // lists that every device has are values
 		return false
 	}
 
@@ -194,7 +194,7 @@ func alikeValues(x, y *Node, p, q *payload.Stats, measured bool) bool {
 		return false
 	}
 	if measured { // water/cold and water/hot, of each flat
-		return !onEachDevice(x, y) || !vocab.SideName.MatchString(x.Text) || !vocab.SideName.MatchString(y.Text)
+		return !bothUnderSeveralParents(x, y) || !vocab.SideName.MatchString(x.Text) || !vocab.SideName.MatchString(y.Text)
 	}
 
 	m := (p.Min + p.Max) / 2

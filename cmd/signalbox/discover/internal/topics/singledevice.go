@@ -26,9 +26,9 @@ func (n *Node) hasFirstDevice(levels []model.Level, k *Node) bool {
 	case len(n.children) > 1 || len(levels) == 0:
 		return false
 	case len(k.children) == 0:
-		return k.onlyDevice()
+		return k.isDeviceLeaf()
 	}
-	return n.Text != "" && k.isUserChosenName(n.Text) && !slices.ContainsFunc(k.children, (*Node).hasOtherName)
+	return n.Text != "" && k.isUserChosenName(n.Text) && !slices.ContainsFunc(k.children, (*Node).mayNameDeviceBelow)
 }
 
 // isUserChosenName reports a name that has a place, ends in a letter, or follows a kind of device: deye/garage,
@@ -45,8 +45,8 @@ func (n *Node) isUserChosenName(above string) bool {
 	return n.IsGivenName() && specific
 }
 
-// onlyDevice reports a level whose messages have several values, so that it names a device, not a measurement.
-func (n *Node) onlyDevice() bool {
+// isDeviceLeaf reports a level whose messages have several values, so that it names a device, not a measurement.
+func (n *Node) isDeviceLeaf() bool {
 	s := n.shapes()[""]
 	objects := s != nil && s.Keys != nil
 	generic := vocab.IsKnownWord(n.Text) || vocab.VagueLevel.MatchString(n.Text) || vocab.Plural.MatchString(n.Text)
@@ -63,26 +63,26 @@ func (n *Node) isGateway() bool {
 	})
 }
 
-// hasOtherName reports that a device may be named here or further down, in the topic or in the message.
-func (n *Node) hasOtherName() bool {
+// mayNameDeviceBelow reports that a device may be named here or further down, in the topic or in the message.
+func (n *Node) mayNameDeviceBelow() bool {
 	listed := func(k *payload.Field) bool { return len(k.Arrays) > 0 }
 	inMessage := len(n.samples) > 0 && (n.isGateway() || slices.ContainsFunc(payload.FieldOf(n.samples).Children, listed))
 	inTopic := n.isID() || (n.IsGivenName() && !n.hasValue())
-	return inTopic || inMessage || slices.ContainsFunc(n.children, (*Node).hasOtherName)
+	return inTopic || inMessage || slices.ContainsFunc(n.children, (*Node).mayNameDeviceBelow)
 }
 
-// hasParts reports words below a measurement that has a value itself: energy/delivery below energy.
-func (n *Node) hasParts(set []*Node) bool {
+// areMeasurementParts reports words below a measurement that has a value itself: energy/delivery below energy.
+func (n *Node) areMeasurementParts(set []*Node) bool {
 	own := n.shapes()[""]
 	measurement := own != nil && own.plain != nil && n.Level.NamesQuantity()
 	return measurement && !slices.ContainsFunc(set, func(k *Node) bool { return k.isID() || !k.hasValue() })
 }
 
-// amongValues reports a single-value topic that is a measurement despite its number: hc1_mode beside flow_temp.
-func (n *Node) amongValues(k *Node) bool {
+// isNumberedMeasurement reports a single-value topic that is a measurement despite its number: hc1_mode beside flow_temp.
+func (n *Node) isNumberedMeasurement(k *Node) bool {
 	named := vocab.NamesQuantity(k.Text) ||
 		(!vocab.NumberedPart.MatchString(k.Text) && vocab.PropertyOf(traits.DigitRun.ReplaceAllString(k.Text, "")) != "")
-	return k.hasValue() && named && n.measures([]*Node{k})
+	return k.hasValue() && named && n.hasMeasurementOutside([]*Node{k})
 }
 
 // IsOfProgram reports a name that a program gives to a kind of message, or to itself.
@@ -91,17 +91,17 @@ func (n *Node) IsOfProgram() bool {
 	return vocab.ProgramWords()[name] || vocab.ProgramWords()[vocab.Singular(name)]
 }
 
-// standsApart reports a program's level that is not a device like its sibling o. Two devices would have identical
+// isProgramLevelUnlike reports a program's level that is not a device like its sibling o. Two devices would have identical
 // messages or a common measurement: a control room has a thermometer too.
-func (n *Node) standsApart(o *Node) bool {
+func (n *Node) isProgramLevelUnlike(o *Node) bool {
 	if !n.IsOfProgram() || n.hasValue() {
 		return false
 	}
-	return (vocab.NeverPlace.MatchString(n.Text) || !n.measuresAs(o)) && !sameLayout(n, o)
+	return (vocab.NeverPlace.MatchString(n.Text) || !n.sharesMeasurementWith(o)) && !sameLayout(n, o)
 }
 
-// measuresAs reports a measurement topic or field that both subtrees have.
-func (n *Node) measuresAs(o *Node) bool {
+// sharesMeasurementWith reports a measurement topic or field that both subtrees have.
+func (n *Node) sharesMeasurementWith(o *Node) bool {
 	measured := func(path string) bool { return !vocab.AnySenderTerm.MatchString(vocab.LastPart(vocab.Snake(path))) }
 	for path, mine := range n.shapes() {
 		theirs := o.shapes()[path]
@@ -121,10 +121,10 @@ func (n *Node) measuresAs(o *Node) bool {
 func namesProperties(set []*Node) bool {
 	var names []string
 	for _, n := range set {
-		which := len(n.children) > 0 && !slices.ContainsFunc(n.children, func(k *Node) bool {
+		onlyQualifiersBelow := len(n.children) > 0 && !slices.ContainsFunc(n.children, func(k *Node) bool {
 			return !vocab.WhichWords()[vocab.Snake(k.Text)]
 		})
-		if one := onlyShape(n.shapes()); !which && (one == nil || one.plain == nil) {
+		if one := onlyShape(n.shapes()); !onlyQualifiersBelow && (one == nil || one.plain == nil) {
 			return false
 		}
 		names = append(names, n.Text)

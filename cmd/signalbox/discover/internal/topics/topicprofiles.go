@@ -14,33 +14,33 @@ import (
 
 const skipDescription = "device metadata, not readings"
 
-// recognise returns a topic's levels from an existing mapping, the user's patterns or a profile. A first level that a
+// knownLevels returns a topic's levels from an existing mapping, the user's patterns or a profile. A first level that a
 // profile knows as a device is one in all its topics.
-func (a *grouper) recognise(topic string) ([]model.Level, *catalog.TopicProfile) {
-	if old := a.oldLevels(topic); old != nil {
+func (a *grouper) knownLevels(topic string) ([]model.Level, *catalog.TopicProfile) {
+	if old := a.existingLevels(topic); old != nil {
 		return old, nil
 	}
 
 	l, d := MatchTopic(topic)
-	if said := declaredLevels(a.Devices, topic); said != nil && (d == nil || d.Skip == "") {
-		return said, nil
+	if declared := declaredLevels(a.Devices, topic); declared != nil && (d == nil || d.Skip == "") {
+		return declared, nil
 	}
 
-	if d == nil && a.nodes[l[0].Text] != nil && len(l) > 1 {
-		d = a.nodes[l[0].Text]
+	if d == nil && a.firstLevelDevices[l[0].Text] != nil && len(l) > 1 {
+		d = a.firstLevelDevices[l[0].Text]
 		name, _, _ := strings.Cut(d.Pattern, "/")
 		l[0] = model.Level{Variable: true, Name: strings.Trim(name, "{}"), Names: []string{l[0].Text}}
 	}
 	return l, d
 }
 
-// findNodes remembers the devices that are first levels of topics.
-func (a *grouper) findNodes(messages []payload.Sample) {
-	a.nodes = map[string]*catalog.TopicProfile{}
+// findFirstLevelDevices remembers the devices that are first levels of topics.
+func (a *grouper) findFirstLevelDevices(messages []payload.Sample) {
+	a.firstLevelDevices = map[string]*catalog.TopicProfile{}
 	for i := range messages {
 		if _, d := MatchTopic(messages[i].Topic); d != nil && strings.HasPrefix(d.Pattern, "{node}/") {
 			node, _, _ := strings.Cut(messages[i].Topic, "/")
-			a.nodes[node] = d
+			a.firstLevelDevices[node] = d
 		}
 	}
 }
@@ -62,13 +62,13 @@ func MatchTopic(topic string) ([]model.Level, *catalog.TopicProfile) {
 	}
 
 	for _, d := range catalog.TopicProfiles() {
-		if matches(d, parts) && !contradictedBy(d, parts) {
-			return levels(d, parts), d
+		if matchesProfile(d, parts) && !contradictedBy(d, parts) {
+			return profileLevels(d, parts), d
 		}
 	}
 
 	if last := len(parts) - 1; last > 2 && vocab.PropertyTerm.MatchString(parts[last]) {
-		return PlainLevels(parts), &homieElsewhere
+		return PlainLevels(parts), &homieAttributeTopics
 	}
 	if tile := mapTile.FindStringSubmatch(topic); tile != nil {
 		return append(PlainLevels(parts[:len(parts)-len(tile[0])/2]),
@@ -80,7 +80,7 @@ func MatchTopic(topic string) ([]model.Level, *catalog.TopicProfile) {
 // mapTile is a quadkey with a level for each digit, from a few kilometres down. It says where a vehicle is now.
 var mapTile = vocab.Compile(`(/[0-3]){12,}$`)
 
-var homieElsewhere = catalog.TopicProfile{Name: "Homie", Pattern: ".../$datatype", Skip: skipDescription}
+var homieAttributeTopics = catalog.TopicProfile{Name: "Homie", Pattern: ".../$datatype", Skip: skipDescription}
 
 func PlainLevels(parts []string) []model.Level {
 	out := make([]model.Level, len(parts))
@@ -93,8 +93,8 @@ func PlainLevels(parts []string) []model.Level {
 	return out
 }
 
-// matches reports whether the levels of a topic fit the pattern. It runs for every message and does not allocate.
-func matches(d *catalog.TopicProfile, topic []string) bool {
+// matchesProfile reports whether the levels of a topic fit the pattern. It runs for every message and does not allocate.
+func matchesProfile(d *catalog.TopicProfile, topic []string) bool {
 	for i, want := range d.Parts {
 		if want == "#" {
 			return true
@@ -119,8 +119,8 @@ func levelMatches(want, level string) bool {
 	return want == "+" || want == "*"
 }
 
-// levels assigns a role to each level of a matching topic.
-func levels(d *catalog.TopicProfile, topic []string) []model.Level {
+// profileLevels assigns a role to each level of a matching topic.
+func profileLevels(d *catalog.TopicProfile, topic []string) []model.Level {
 	out := PlainLevels(topic)
 	for i, want := range d.Parts {
 		switch {
@@ -162,8 +162,8 @@ func contradictedBy(d *catalog.TopicProfile, topic []string) bool {
 
 func IsShared(topic string) bool { return strings.HasPrefix(topic, "$share/") }
 
-// oldLevels returns a topic's levels from the existing mapping that reads it, or nil.
-func (a *grouper) oldLevels(topic string) []model.Level {
+// existingLevels returns a topic's levels from the existing mapping that reads it, or nil.
+func (a *grouper) existingLevels(topic string) []model.Level {
 	at := slices.IndexFunc(a.oldTopics, func(t decode.Topics) bool { return t.Has(topic) })
 	if at < 0 || IsShared(a.Old[at].Topic) {
 		return nil

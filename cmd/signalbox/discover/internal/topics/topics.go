@@ -25,8 +25,8 @@ type Result struct {
 type grouper struct {
 	Input
 	Result
-	oldTopics []decode.Topics                  // of each old mapping
-	nodes     map[string]*catalog.TopicProfile // first levels that a profile knows as devices
+	oldTopics         []decode.Topics                  // of each old mapping
+	firstLevelDevices map[string]*catalog.TopicProfile // first levels that a profile knows as devices
 }
 
 // Group finds the topic patterns and the role of each level.

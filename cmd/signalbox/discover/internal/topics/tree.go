@@ -19,13 +19,13 @@ import (
 // Node is a level in the tree of topics.
 type Node struct {
 	model.Level
-	children    []*Node
-	index       map[string]int   // of children, by their text or name
-	samples     []payload.Sample // of the topics that end here
-	cached      map[string]*shape
-	parents     int      // how many values of the level above have it; 0 means one
-	room        bool     // it also appears below another measurement: temperature/attic, light/attic
-	parentNames []string // the values of the level above, if a profile knows that level
+	children     []*Node
+	index        map[string]int   // of children, by their text or name
+	samples      []payload.Sample // of the topics that end here
+	cachedShapes map[string]*shape
+	parents      int      // how many values of the level above have it; 0 means one
+	isRoom       bool     // it also appears below another measurement: temperature/attic, light/attic
+	parentNames  []string // the values of the level above, if a profile knows that level
 }
 
 // addParent records a value of the level above under which the node appears.
@@ -116,8 +116,8 @@ func (n *Node) isID() bool { return n.Variable || (!n.Known && vocab.IsID(n.Text
 
 func neitherIsID(x, y *Node) bool { return !x.isID() && !y.isID() }
 
-// onEachDevice reports siblings that both appear under several parents: GPS/ALT and GPS/SPD.
-func onEachDevice(x, y *Node) bool { return x.parents > 1 && y.parents > 1 }
+// bothUnderSeveralParents reports siblings that both appear under several parents: GPS/ALT and GPS/SPD.
+func bothUnderSeveralParents(x, y *Node) bool { return x.parents > 1 && y.parents > 1 }
 
 func isCoreQuantity(level string) bool {
 	return vocab.CoreQuantity.MatchString(vocab.Unaccented(level))
@@ -125,13 +125,13 @@ func isCoreQuantity(level string) bool {
 
 // shapes returns the shape of each topic below a node, by relative path. IDs in the path count as equal.
 func (n *Node) shapes() map[string]*shape {
-	if n.cached != nil {
-		return n.cached
+	if n.cachedShapes != nil {
+		return n.cachedShapes
 	}
 
-	n.cached = map[string]*shape{}
+	n.cachedShapes = map[string]*shape{}
 	if len(n.samples) > 0 {
-		n.cached[""] = ShapeOf(n.samples)
+		n.cachedShapes[""] = ShapeOf(n.samples)
 	}
 
 	for _, k := range n.children {
@@ -147,46 +147,46 @@ func (n *Node) shapes() map[string]*shape {
 					"_"+n.Text+"/", "_/", "-"+n.Text+"/", "_/").Replace(path)
 			}
 
-			if have := n.cached[path]; have == nil {
-				n.cached[path] = s
+			if have := n.cachedShapes[path]; have == nil {
+				n.cachedShapes[path] = s
 			} else if have.Keys != nil && s.Keys != nil {
 				both := &shape{Keys: maps.Clone(have.Keys)}
 				maps.Copy(both.Keys, s.Keys)
-				n.cached[path] = both
+				n.cachedShapes[path] = both
 			}
 		}
 	}
 
-	return n.cached
+	return n.cachedShapes
 }
 
 // markQuantities marks children that several parents have as measurements, whatever their names, if their values differ
 // in unit or magnitude, or if some are numbers and others booleans.
 func (n *Node) markQuantities() {
-	var list, all []*Node
-	kinds := map[string]bool{}
+	var numeric, candidates []*Node
+	types := map[string]bool{}
 	for _, k := range n.children {
 		one := onlyShape(k.shapes())
 		sharedWord := k.parents > 1 && !k.Variable && !vocab.Digits.MatchString(k.Text)
 		if !sharedWord || one == nil || one.plain == nil {
 			continue
 		}
-		all, kinds[one.plain.ColumnType("")] = append(all, k), true
+		candidates, types[one.plain.ColumnType("")] = append(candidates, k), true
 		if one.plain.Min <= one.plain.Max {
-			list = append(list, k)
+			numeric = append(numeric, k)
 		}
 	}
 
-	for _, k := range all {
-		k.Known = k.Known || (kinds["BOOLEAN"] && kinds["DOUBLE"])
+	for _, k := range candidates {
+		k.Known = k.Known || (types["BOOLEAN"] && types["DOUBLE"])
 	}
 
 	apart := func(x, y *Node) bool {
 		return unitsDiffer(x.shapes(), y.shapes()) ||
 			payload.OtherSize(x.Text, y.Text, onlyShape(x.shapes()).plain, onlyShape(y.shapes()).plain)
 	}
-	for _, k := range list {
-		k.Known = k.Known || slices.ContainsFunc(list, func(o *Node) bool { return o != k && apart(k, o) })
+	for _, k := range numeric {
+		k.Known = k.Known || slices.ContainsFunc(numeric, func(o *Node) bool { return o != k && apart(k, o) })
 	}
 }
 
@@ -195,7 +195,7 @@ func (n *Node) markQuantities() {
 func (n *Node) markBesideQuantity() {
 	at := slices.IndexFunc(n.children, func(k *Node) bool {
 		return k.Level.NamesQuantity() && len(k.children) > 1 && !slices.ContainsFunc(k.children, func(c *Node) bool {
-			return !c.plainName() || !c.hasValue() || vocab.SideName.MatchString(c.Text)
+			return !c.isUnknownLeaf() || !c.hasValue() || vocab.SideName.MatchString(c.Text)
 		})
 	})
 	for _, k := range n.children {
@@ -206,15 +206,15 @@ func (n *Node) markBesideQuantity() {
 	}
 }
 
-// branch finds the variable levels below a node, and calls found for each pattern that has messages.
-func (a *grouper) branch(n *Node, levels []model.Level, found func([]model.Level, *Node)) {
+// walkPatterns finds the variable levels below a node, and calls found for each pattern that has messages.
+func (a *grouper) walkPatterns(n *Node, levels []model.Level, found func([]model.Level, *Node)) {
 	if len(levels) > 0 && len(n.samples) > 0 {
 		found(levels, n)
 	}
-	children := a.grouped(n, levels)
+	children := a.groupChildren(n, levels)
 	markRooms(children)
 	for _, k := range children {
-		a.branch(k, append(slices.Clone(levels), k.Level), found)
+		a.walkPatterns(k, append(slices.Clone(levels), k.Level), found)
 	}
 }
 
@@ -225,7 +225,7 @@ func markRooms(list []*Node) {
 	rooms := map[string]bool{}
 	for _, k := range list {
 		for _, c := range k.children {
-			if !k.Variable && isCoreQuantity(k.Text) && c.plainName() {
+			if !k.Variable && isCoreQuantity(k.Text) && c.isUnknownLeaf() {
 				below[c.Text]++
 				rooms[c.Text] = rooms[c.Text] || len(k.children) > 1
 			}
@@ -235,20 +235,20 @@ func markRooms(list []*Node) {
 	for _, k := range list {
 		for _, c := range k.children {
 			knownRoom := below[c.Text] > 1 && rooms[c.Text]
-			c.room = !k.Variable && c.plainName() && knownRoom
+			c.isRoom = !k.Variable && c.isUnknownLeaf() && knownRoom
 		}
 	}
 }
 
-func (n *Node) plainName() bool {
+func (n *Node) isUnknownLeaf() bool {
 	return len(n.children) == 0 && !n.Variable && !vocab.IsKnownWord(n.Text)
 }
 
-// grouped returns the children of a node, with devices of the same kind merged into one.
-func (a *grouper) grouped(n *Node, levels []model.Level) (out []*Node) {
+// groupChildren returns the children of a node, with devices of the same kind merged into one.
+func (a *grouper) groupChildren(n *Node, levels []model.Level) (out []*Node) {
 	letters := map[string]bool{} // with a number behind them: V1, I1 and P1 are of one device
 	for _, k := range n.children {
-		if shortName.MatchString(k.Text) && k.hasValue() && k.valueKind() != "BOOLEAN" {
+		if shortName.MatchString(k.Text) && k.hasValue() && k.valueType() != "BOOLEAN" {
 			letters[strings.ToLower(k.Text[:1])] = true
 		}
 	}
@@ -290,7 +290,7 @@ func (a *grouper) grouped(n *Node, levels []model.Level) (out []*Node) {
 	rest := out[:0:0]
 	for _, k := range out {
 		fixed := !k.Variable && len(levels) > 0
-		if candidate := fixed && (len(out) == 2 || vocab.EndsInThing(k.Text)); candidate && k.besideDevices(out) {
+		if candidate := fixed && (len(out) == 2 || vocab.EndsInThing(k.Text)); candidate && k.isBesideDevices(out) {
 			k = union([]*Node{k})
 		}
 		if k.Variable && k.Name == "" {
@@ -311,31 +311,31 @@ func (n *Node) hasLoneID(levels []model.Level, k *Node) bool {
 	switch {
 	case k.Known:
 		return false
-	case k.room, len(k.children) > 0 && vocab.IsHardID(k.Text):
+	case k.isRoom, len(k.children) > 0 && vocab.IsHardID(k.Text):
 		return true
 	}
-	id := len(levels) > 0 && vocab.IsID(k.Text) && !n.amongValues(k)
-	return id && (k.parents < 2 || !n.measures([]*Node{k}))
+	id := len(levels) > 0 && vocab.IsID(k.Text) && !n.isNumberedMeasurement(k)
+	return id && (k.parents < 2 || !n.hasMeasurementOutside([]*Node{k}))
 }
 
 // mergeOutliers adds a lone name to the devices with exactly its topics and fields, whatever the name seems to mean.
 func mergeOutliers(sets [][]*Node) [][]*Node {
 	for i, one := range sets {
 		k := one[0]
-		away := !slices.ContainsFunc(one, func(k *Node) bool { return !k.isOffline() })
+		offline := !slices.ContainsFunc(one, func(k *Node) bool { return !k.isOffline() })
 		lone := len(one) == 1 && !k.Known && !k.Rest
-		if !away && (!lone || !k.likeDevice()) {
+		if !offline && (!lone || !k.looksLikeDevice()) {
 			continue
 		}
 
 		if at := slices.IndexFunc(sets, func(set []*Node) bool {
-			if away {
-				return k.mayReturnTo(set)
+			if offline {
+				return k.mayBelongTo(set)
 			}
 			if len(set) < 2 || !sameLayout(set[0], k) {
 				return false
 			}
-			return !k.hasValue() || (set[0].hasValue() && set[0].valueKind() == k.valueKind())
+			return !k.hasValue() || (set[0].hasValue() && set[0].valueType() == k.valueType())
 		}); at >= 0 {
 			sets[at] = append(sets[at], one...)
 			sets[i] = nil
@@ -344,16 +344,16 @@ func mergeOutliers(sets [][]*Node) [][]*Node {
 	return slices.DeleteFunc(sets, func(set []*Node) bool { return set == nil })
 }
 
-// likeDevice reports a level with several fields in its messages, or with a known word among its subtopics.
-func (n *Node) likeDevice() bool {
+// looksLikeDevice reports a level with several fields in its messages, or with a known word among its subtopics.
+func (n *Node) looksLikeDevice() bool {
 	if onlyShape(n.shapes()) != nil {
 		return n.parents < 2 && (len(allKeys(n.shapes())) > 2 || vocab.EndsInThing(n.Text))
 	}
 	return slices.ContainsFunc(n.children, func(k *Node) bool { return vocab.IsKnownWord(k.Text) })
 }
 
-// besideDevices reports a name beside names of devices, with topics below it as deep as theirs.
-func (n *Node) besideDevices(list []*Node) bool {
+// isBesideDevices reports a name beside names of devices, with topics below it as deep as theirs.
+func (n *Node) isBesideDevices(list []*Node) bool {
 	depth := func(n *Node) (most int) {
 		for path := range n.shapes() {
 			most = max(most, strings.Count(path, "/"))
@@ -382,14 +382,14 @@ func (n *Node) hasValue() bool {
 	return len(n.children) == 0 && one != nil && one.plain != nil
 }
 
-// valueKind is the type of that value.
-func (n *Node) valueKind() string { return onlyShape(n.shapes()).plain.ColumnType("") }
+// valueType is the type of that value.
+func (n *Node) valueType() string { return onlyShape(n.shapes()).plain.ColumnType("") }
 
 var shortName = vocab.Compile(`(?i)^[a-z]\d$`)
 
 // areDevices decides whether similar siblings are devices. Single-value topics may be rooms or measurements.
 func (n *Node) areDevices(levels []model.Level, set []*Node) bool {
-	values := namesMeasurements(set) || n.hasParts(set) || namesAspects(levels, set)
+	values := namesMeasurements(set) || n.areMeasurementParts(set) || namesAspects(levels, set)
 	if values || (!n.Level.NamesQuantity() && namesProperties(set)) {
 		return false
 	}
@@ -398,22 +398,22 @@ func (n *Node) areDevices(levels []model.Level, set []*Node) bool {
 	}
 
 	last := len(levels) - 1
-	holds := last >= 0 &&
+	parentIsCollection := last >= 0 &&
 		(vocab.Collection.MatchString(levels[last].Text) || vocab.OneThingTerm.MatchString(levels[last].Text))
 	// Each device has them: GPS/ALT.
-	each := !slices.ContainsFunc(set, func(n *Node) bool { return n.parents < 2 || n.isID() })
-	if last >= 0 && levels[last].Quantity && !each {
+	onEveryDevice := !slices.ContainsFunc(set, func(n *Node) bool { return n.parents < 2 || n.isID() })
+	if last >= 0 && levels[last].Quantity && !onEveryDevice {
 		return true
 	}
-	if last >= 0 && !holds {
+	if last >= 0 && !parentIsCollection {
 		parent := levels[last].Text
 		quantity := vocab.IsMeasured(parent) && !vocab.NeutralLevel.MatchString(parent)
-		if quantity && (!each || isCoreQuantity(parent)) { // temperature/kitchen
+		if quantity && (!onEveryDevice || isCoreQuantity(parent)) { // temperature/kitchen
 			return true
 		}
 	}
 
-	beside := holds || n.measures(set)
+	besideMeasurements := parentIsCollection || n.hasMeasurementOutside(set)
 	if slices.ContainsFunc(n.children, func(k *Node) bool { return k.Known && vocab.SameStem(k.Text, set[0].Text) }) &&
 		set[0].hasValue() { // ct1 beside ct2
 		return false
@@ -426,14 +426,14 @@ func (n *Node) areDevices(levels []model.Level, set []*Node) bool {
 	shared := true // each device has them
 	for _, n := range set {
 		shared = shared && n.parents > 1
-		numberedValue := beside && len(stems) > 1 && !vocab.IsHardID(n.Text)
-		ownSubtree := len(n.children) > 0 && !shared && !beside
+		numberedValue := besideMeasurements && len(stems) > 1 && !vocab.IsHardID(n.Text)
+		ownSubtree := len(n.children) > 0 && !shared && !besideMeasurements
 		likeDevice := (n.isID() && !numberedValue) || ownSubtree
 		if one := onlyShape(n.shapes()); likeDevice || one == nil || one.plain == nil {
 			return true
 		}
 	}
-	return !beside && !shared // else columns, which lose nothing
+	return !besideMeasurements && !shared // else columns, which lose nothing
 }
 
 // namesMeasurements reports single-value topics that differ in more than digits and mostly name quantities.
@@ -451,7 +451,7 @@ func namesMeasurements(set []*Node) bool {
 
 		name := vocab.Snake(k.Text)
 		quantity := vocab.NamesQuantity(name) || vocab.HowManyOf.MatchString(name) || vocab.PeriodTerm.MatchString(name)
-		withUnit := k.valueKind() == "DOUBLE" && !k.isID() && vocab.EndsInUnit.MatchString(name)
+		withUnit := k.valueType() == "DOUBLE" && !k.isID() && vocab.EndsInUnit.MatchString(name)
 		if (quantity || withUnit) && !vocab.DeviceWord.MatchString(traits.DigitRun.ReplaceAllString(name, "")) {
 			n++
 		}
@@ -485,8 +485,8 @@ func (n *Node) payloadRepeatsKind() bool {
 		})
 }
 
-// measures reports whether a child outside set names a measurement.
-func (n *Node) measures(set []*Node) bool {
+// hasMeasurementOutside reports whether a child outside set names a measurement.
+func (n *Node) hasMeasurementOutside(set []*Node) bool {
 	return slices.ContainsFunc(n.children, func(k *Node) bool {
 		one := onlyShape(k.shapes())
 		numeric := one != nil && one.plain != nil && one.plain.Min <= one.plain.Max
@@ -500,19 +500,19 @@ func (n *Node) measures(set []*Node) bool {
 func namesAspects(levels []model.Level, set []*Node) bool {
 	var names []string
 	plain := true
-	equal := true
+	sameLayouts := true
 	for _, n := range set {
 		names = append(names, n.Text)
 		plain = plain && len(allKeys(n.shapes())) == 0
-		equal = equal && sameLayout(n, set[0])
+		sameLayouts = sameLayouts && sameLayout(n, set[0])
 	}
 
-	within := slices.ContainsFunc(levels, func(l model.Level) bool { return l.Variable })
+	nested := slices.ContainsFunc(levels, func(l model.Level) bool { return l.Variable })
 	if last := len(levels) - 1; last >= 0 && vocab.IsThingOrPlace(vocab.Singular(vocab.Snake(levels[last].Text))) { // freezers/left
 		return false
 	}
-	mayBeColumns := plain && (within || set[0].hasValue())
-	return (!equal || mayBeColumns) && vocab.AreAspects(names, within)
+	mayBeColumns := plain && (nested || set[0].hasValue())
+	return (!sameLayouts || mayBeColumns) && vocab.AreAspects(names, nested)
 }
 
 // markCells finds the numbered cells and probes of a battery, and what sums them up: cell_voltages/1,
@@ -538,7 +538,7 @@ func mergeHomonyms(sets [][]*Node) [][]*Node {
 		}) {
 			continue
 		}
-		if at := slices.IndexFunc(sets, func(set []*Node) bool { return words[0].isOneOf(set) }); at >= 0 && at != i {
+		if at := slices.IndexFunc(sets, func(set []*Node) bool { return words[0].matchesDevices(set) }); at >= 0 && at != i {
 			sets[at] = append(sets[at], words...)
 			sets[i] = nil
 		}
@@ -546,8 +546,8 @@ func mergeHomonyms(sets [][]*Node) [][]*Node {
 	return slices.DeleteFunc(sets, func(set []*Node) bool { return set == nil })
 }
 
-// isOneOf reports a level with the same messages as the devices in set, where the fields name the measurements.
-func (n *Node) isOneOf(set []*Node) bool {
+// matchesDevices reports a level with the same messages as the devices in set, where the fields name the measurements.
+func (n *Node) matchesDevices(set []*Node) bool {
 	at := slices.IndexFunc(set, func(o *Node) bool { return !o.Known && !o.Variable && model.IsOwnName(o.Text) })
 	if at < 0 || !sameTopics(n.shapes(), set[at].shapes()) || unitsDiffer(n.shapes(), set[at].shapes()) {
 		return false
@@ -590,9 +590,9 @@ func (n *Node) isOffline() bool {
 	return true
 }
 
-// mayReturnTo reports whether the devices in set send readings on the topics of this offline device. With its own
+// mayBelongTo reports whether the devices in set send readings on the topics of this offline device. With its own
 // mapping, its readings would be decoded as strings once it is back.
-func (n *Node) mayReturnTo(set []*Node) bool {
+func (n *Node) mayBelongTo(set []*Node) bool {
 	related := len(set) > 1 || (len(set) == 1 && vocab.SameStem(set[0].Text, n.Text))
 	if !related || set[0].isOffline() || set[0].Known {
 		return false
