@@ -24,11 +24,11 @@ func partsNeeded(s *model.Candidate, all []model.Candidate) int {
 	}
 
 	for i, name := range slices.Backward(s.Names[:from]) {
-		beside := func(o model.Candidate) bool { return !slices.Contains(o.Names, name) && isReading(&o) }
+		isReadingOutside := func(o model.Candidate) bool { return !slices.Contains(o.Names, name) && isReading(&o) }
 		if vocab.IsWrapper(name) {
 			continue
 		}
-		if slices.ContainsFunc(all, beside) ||
+		if slices.ContainsFunc(all, isReadingOutside) ||
 			(vocab.Qualified(s.Names[last:]) && !slices.ContainsFunc(s.Names[i+1:], vocab.NamesQuantity)) {
 			from = i
 		}
@@ -91,15 +91,15 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 		length[i] = max(length[i], partsNeeded(&s, list))
 	}
 
-	numbers := map[string]int{} // numeric fields per parent
-	others := map[string]bool{} // parents with more than a value and its attributes
+	numericFields := map[string]int{}   // numeric fields per parent
+	hasOtherFields := map[string]bool{} // parents with more than a value and its attributes
 	for _, s := range list {
 		if last := len(s.Names) - 1; last > 0 && !vocab.ValueAttribute.MatchString(s.Names[last]) {
 			parent := strings.Join(s.Names[:last], "/")
 			if s.Stats.ColumnType("") == "DOUBLE" {
-				numbers[parent]++
+				numericFields[parent]++
 			}
-			others[parent] = others[parent] ||
+			hasOtherFields[parent] = hasOtherFields[parent] ||
 				(!vocab.GenericValue.MatchString(s.Names[last]) && !vocab.TimeNames.MatchString(vocab.Snake(s.Names[last])))
 		}
 	}
@@ -108,32 +108,32 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 	for try := range maxTries {
 		used := map[string][]int{}
 		for i, s := range list {
-			own := s.Names[max(0, len(s.Names)-length[i]):]
-			last := len(own) - 1
+			parts := s.Names[max(0, len(s.Names)-length[i]):]
+			last := len(parts) - 1
 			parent := strings.Join(s.Names[:len(s.Names)-1], "/")
 			if last > 0 {
 				// In a battery's t, v and p, the v is a voltage, not a generic value.
-				quantity := (numbers[parent] > 2 && vocab.GenericValue.MatchString(own[last])) || own[last] == "V"
-				state := others[parent] && vocab.StateWord.MatchString(own[last]) && s.Stats.ColumnType("") != "DOUBLE"
+				quantity := (numericFields[parent] > 2 && vocab.GenericValue.MatchString(parts[last])) || parts[last] == "V"
+				state := hasOtherFields[parent] && vocab.StateWord.MatchString(parts[last]) && s.Stats.ColumnType("") != "DOUBLE"
 				if quantity || state {
-					own = append(slices.Clone(own[:last]), own[last]+"_")
+					parts = append(slices.Clone(parts[:last]), parts[last]+"_")
 				}
 			}
 
 			if isReading(&s) && try < maxShortened {
-				own = vocab.Shortened(own)
+				parts = vocab.Shortened(parts)
 			}
-			out[i] = vocab.ColumnName(own)
+			out[i] = vocab.ColumnName(parts)
 			used[out[i]] = append(used[out[i]], i)
 		}
 
 		clash := false
-		for name, who := range used {
-			inUse := len(who) > 1 || slices.Contains(taken, name) || name == "time"
-			vague := slices.Contains(vocab.GenericNames(), name) && list[who[0]].From == "$" &&
+		for name, indexes := range used {
+			inUse := len(indexes) > 1 || slices.Contains(taken, name) || name == "time"
+			vague := slices.Contains(vocab.GenericNames(), name) && list[indexes[0]].From == "$" &&
 				!vocab.GenericValue.MatchString(name)
-			if inUse || vague || isAmbiguousSuffix(&list[who[0]], name, length[who[0]], used) {
-				for _, i := range who {
+			if inUse || vague || isAmbiguousSuffix(&list[indexes[0]], name, length[indexes[0]], used) {
+				for _, i := range indexes {
 					clash = clash || length[i] < len(list[i].Names)
 					length[i]++
 				}
@@ -181,13 +181,13 @@ func isAmbiguousSuffix(s *model.Candidate, name string, parts int, all map[strin
 }
 
 // splitPaths splits names that are paths themselves: Line 1/Oven/Temperature.
-func splitPaths(names []string, paths map[string]int) []string {
+func splitPaths(names []string, segmentCounts map[string]int) []string {
 	parts := slices.Clone(names)
 	for j := range parts { // Wind (m/s)
 		if unit := vocab.UnitBehind.FindStringSubmatch(parts[j]); unit != nil {
 			parts[j] = strings.TrimSuffix(parts[j], unit[0]) + strings.ReplaceAll(unit[0], "/", " ")
 		}
-		if strings.Count(parts[j], "/") == 1 && paths[firstSegment(parts[j])] < 2 { // Thermostat on/off
+		if strings.Count(parts[j], "/") == 1 && segmentCounts[firstSegment(parts[j])] < 2 { // Thermostat on/off
 			parts[j] = strings.Replace(parts[j], "/", " ", 1)
 		}
 	}

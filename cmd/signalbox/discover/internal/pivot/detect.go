@@ -22,78 +22,78 @@ func mayNameMeasurands(c *model.Column) bool {
 
 // measurandColumns finds the columns that name what is measured (by), and the keys that they make redundant (gone).
 // fixed means that the user has set the key.
-func measurandColumns(s *model.Stream, e *model.Readings, fixed bool) (by, gone []int) {
+func measurandColumns(s *model.Stream, e *model.Readings, keyFixed bool) (by, redundant []int) {
 	values := traits.ValueIndexes(s)
 	keys := s.KeyIndexes()
 	if len(values) == 0 {
 		return nil, nil
 	}
 
-	if !fixed { // these two also change the key
-		by, gone = splitKey(s, e)
+	if !keyFixed { // these two also change the key
+		by, redundant = splitKey(s, e)
 		if by != nil {
-			return by, gone
+			return by, redundant
 		}
-		by, gone = numberedPairs(s, e)
+		by, redundant = numberedPairs(s, e)
 		if by != nil {
-			return by, gone
+			return by, redundant
 		}
 	}
 
-	var unsure []int
+	var uncertain []int
 	for k := range s.Columns {
 		c, rest := &s.Columns[k], traits.Without(keys, k)
 		switch {
 		case c.KeyFixed && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 			return o.InTopic && !o.Key && o.Stats.First() != ""
 		}): // the device may be in that level
-		case c.UserKey, c.Key && fixed:
+		case c.UserKey, c.Key && keyFixed:
 		case e.IsPosition[k], slices.Contains(values, k):
 		case c.Stats.Words == 0 && filledWithoutName(s, e, []int{k}, values) != nil: // an optional module number
 		case !c.Key && (!mayNameMeasurands(c) || e.Sequence(slices.Concat(keys, by), k).Returns == 0):
 		default:
-			if are, sure := traits.AreMeasurands(s, e, k, rest, values); sure {
+			if likely, certain := traits.AreMeasurands(s, e, k, rest, values); certain {
 				by = append(by, k)
-			} else if are {
-				unsure = append(unsure, k)
+			} else if likely {
+				uncertain = append(uncertain, k)
 			}
 		}
 	}
 
-	if by == nil && unsure != nil { // take the last: device names come before measurement names
-		by = unsure[len(unsure)-1:]
+	if by == nil && uncertain != nil { // take the last: device names come before measurement names
+		by = uncertain[len(uncertain)-1:]
 	}
 
 	for n, k := range by {
 		if at := traits.SharedWords(s, e, k, traits.Without(keys, k)); at >= 0 && s.Columns[k].Key {
-			by[n], gone = at, append(gone, k)
+			by[n], redundant = at, append(redundant, k)
 		}
 	}
 
 	devices := slices.DeleteFunc(slices.Clone(keys), func(k int) bool {
-		return slices.Contains(by, k) || slices.Contains(gone, k)
+		return slices.Contains(by, k) || slices.Contains(redundant, k)
 	})
 	if len(by) == 0 || e.GroupCount(by) > model.MaxProperties ||
 		e.GroupCount(slices.Concat(devices, by)) == e.GroupCount(devices) {
 		return nil, nil
 	}
-	return by, gone
+	return by, redundant
 }
 
 // numberedPairs finds a key that only numbers the (device, measurement) pairs of two other columns, and makes the
 // device column a key. It returns the indexes of the measurement column and of the old key.
-func numberedPairs(s *model.Stream, e *model.Readings) (by, gone []int) {
+func numberedPairs(s *model.Stream, e *model.Readings) (by, redundant []int) {
 	keys := s.KeyIndexes()
-	who := slices.IndexFunc(s.Columns, func(c model.Column) bool {
+	deviceColumn := slices.IndexFunc(s.Columns, func(c model.Column) bool {
 		varyingString := !c.Key && c.Type == "STRING" && len(c.Stats.Distinct) > 1
 		return varyingString && traits.NamesDevices(&c)
 	})
-	if who < 0 || len(s.Drafts) > 1 {
+	if deviceColumn < 0 || len(s.Drafts) > 1 {
 		return nil, nil
 	}
 
 	for _, k := range keys {
-		devices := append(traits.Without(keys, k), who)
+		devices := append(traits.Without(keys, k), deviceColumn)
 		if s.Columns[k].UserKey || traits.NamesDevices(&s.Columns[k]) ||
 			e.GroupCount(devices) == e.GroupCount(traits.Without(keys, k)) {
 			continue
@@ -101,7 +101,7 @@ func numberedPairs(s *model.Stream, e *model.Readings) (by, gone []int) {
 
 		if at := traits.SharedWords(s, e, k, devices); at >= 0 && vocab.QuantitiesIn(s.Columns[at].Stats.Distinct) > 1 &&
 			len(s.Columns[at].Stats.Distinct) <= model.MaxProperties {
-			s.Columns[who].Key = true
+			s.Columns[deviceColumn].Key = true
 			ApplyKey(s.Drafts[0], s)
 			return []int{at}, []int{k}
 		}
@@ -163,7 +163,7 @@ const minNamesToSplit = 3
 
 // splitKey splits a key that names both a device and a measurement into two new columns. It returns the indexes of the
 // measurement column and of the old key.
-func splitKey(s *model.Stream, e *model.Readings) (by, gone []int) {
+func splitKey(s *model.Stream, e *model.Readings) (by, redundant []int) {
 	if len(s.Drafts) > 1 {
 		return nil, nil
 	}
@@ -177,17 +177,17 @@ func splitKey(s *model.Stream, e *model.Readings) (by, gone []int) {
 			continue
 		}
 
-		device, what := vocab.CutNames(names)
+		device, measurement := vocab.CutNames(names)
 		if device == "" {
 			continue
 		}
 
 		t := s.Drafts[0]
-		more := []model.Column{cutColumn(&whole, names, device, t.FreeName("device", "machine")),
-			cutColumn(&whole, names, what, t.FreeName("measurement", "quantity"))}
-		more[0].Key = true
-		if len(more[1].Stats.Distinct) <= model.MaxProperties {
-			s.Columns, t.Columns = append(s.Columns, more...), append(t.Columns, more...)
+		added := []model.Column{cutColumn(&whole, names, device, t.FreeName("device", "machine")),
+			cutColumn(&whole, names, measurement, t.FreeName("measurement", "quantity"))}
+		added[0].Key = true
+		if len(added[1].Stats.Distinct) <= model.MaxProperties {
+			s.Columns, t.Columns = append(s.Columns, added...), append(t.Columns, added...)
 			return []int{len(s.Columns) - 1}, []int{k}
 		}
 	}

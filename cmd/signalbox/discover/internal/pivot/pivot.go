@@ -49,12 +49,12 @@ func Apply(s *model.Stream, t *model.Trial, in Input) (Result, error) {
 // pivotStream pivots by the columns from --pivot, or else by detected ones, and reports whether it did.
 func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 	names, explicit := a.Pivots[s.Name]
-	key, fixed := a.Keys[s.Name]
+	key, keyFixed := a.Keys[s.Name]
 	refuse := func(why string) (bool, error) {
 		return false, errcode.Errorf(errcode.Invalid, "--pivot %s=%s: %s", s.Name, strings.Join(names, ","), why)
 	}
 
-	var by, gone []int
+	var by, redundant []int
 	for i, c := range s.Columns {
 		switch {
 		case !slices.Contains(names, c.Name):
@@ -73,18 +73,18 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 	}
 
 	if !explicit && traits.MayPivot(s) {
-		by, gone = measurandColumns(s, s.Readings(t.Batches), fixed)
+		by, redundant = measurandColumns(s, s.Readings(t.Batches), keyFixed)
 	}
 	if len(by) == 0 {
 		return false, nil
 	}
 
 	// the names replace the list index as identifier
-	if explicit && !fixed && !slices.ContainsFunc(by, func(k int) bool { return s.Columns[k].Key }) {
-		gone = slices.DeleteFunc(s.KeyIndexes(), func(k int) bool { return s.Columns[k].From != "index(@)" })
+	if explicit && !keyFixed && !slices.ContainsFunc(by, func(k int) bool { return s.Columns[k].Key }) {
+		redundant = slices.DeleteFunc(s.KeyIndexes(), func(k int) bool { return s.Columns[k].From != "index(@)" })
 	}
 
-	done, err := a.pivot(s, by, gone, explicit)
+	done, err := a.pivot(s, by, redundant, explicit)
 	switch {
 	case done || err != nil:
 		return done, err

@@ -131,7 +131,7 @@ func roleOf(s *model.Stream, e *model.Readings, i int, devices, by []int, explic
 
 	if explicit && !c.InTopic {
 		isAlarm := isAlarmField(&c) && !traits.IsValue(s, &c)
-		ofPart := valueless && mayBeOfPart(&c) && i != labelColumn(s, e, by)
+		ofPart := valueless && mayBePartMeasurement(&c) && i != labelColumn(s, e, by)
 		wholePayload := valueless && c.From == "$"
 		if isAlarm || ofPart || wholePayload {
 			return perNameSteady
@@ -139,11 +139,11 @@ func roleOf(s *model.Stream, e *model.Readings, i int, devices, by []int, explic
 	}
 
 	switch {
-	case slices.Contains(devices, i), isOfDevice(s, e, i, devices, by):
+	case slices.Contains(devices, i), describesDevice(s, e, i, devices, by):
 		return perDevice
-	case traits.IsValue(s, &c), showsValue(s, e, i, by), variesPerName(s, e, i, slices.Concat(devices, by)):
+	case traits.IsValue(s, &c), holdsDisplayValue(s, e, i, by), variesPerName(s, e, i, slices.Concat(devices, by)):
 		return perName
-	case !c.InTopic && mayBeOfPart(&c) && c.Type != "STRING":
+	case !c.InTopic && mayBePartMeasurement(&c) && c.Type != "STRING":
 		return perNameSteady
 	}
 	return streamOnly
@@ -156,7 +156,7 @@ func isMeasurement(s *model.Stream, e *model.Readings, i int, devices, by []int)
 		return true
 	}
 	isCount := c.Type == "BIGINT" && vocab.CountWord.MatchString(c.Name) && !vocab.NotAveraged.MatchString(c.Name)
-	return (isCount && !isOfDevice(s, e, i, devices, by)) || c.Stats.AreStates()
+	return (isCount && !describesDevice(s, e, i, devices, by)) || c.Stats.AreStates()
 }
 
 // Upper bounds on what a pivoted column, with its time and its guards, adds to pipeline.sql.
@@ -164,16 +164,16 @@ const columnSQLBytes, nameUses, qualityUses = 400, 16, 5
 
 // pivot adds columns to the drafts of a stream for each name in the columns by. gone are the keys that become
 // redundant. It reports false if that gives no columns, or too many.
-func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, error) {
+func (a *pivoter) pivot(s *model.Stream, by, redundant []int, explicit bool) (bool, error) {
 	e, err := AsWritten(s, a.Decode)
 	if err != nil {
 		return false, err
 	}
 
 	devices := slices.DeleteFunc(s.KeyIndexes(), func(k int) bool {
-		return slices.Contains(by, k) || slices.Contains(gone, k)
+		return slices.Contains(by, k) || slices.Contains(redundant, k)
 	})
-	p, valueless := &model.Pivot{Said: explicit, Rekeyed: gone != nil && !explicit}, len(traits.ValueIndexes(s)) == 0
+	p, valueless := &model.Pivot{Said: explicit, Rekeyed: redundant != nil && !explicit}, len(traits.ValueIndexes(s)) == 0
 	for _, m := range s.GroupByName(e, by) {
 		p.Names = append(p.Names, m.Name)
 	}
@@ -182,10 +182,10 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 		return false, nil
 	}
 
-	var spread, steady []int
+	var perNameColumns, steady []int
 	for i, c := range s.Columns {
-		keptKey := c.Key && (gone == nil || !c.IsPiece())
-		if keptKey || (gone == nil && slices.Contains(by, i)) {
+		keptKey := c.Key && (redundant == nil || !c.IsPiece())
+		if keptKey || (redundant == nil && slices.Contains(by, i)) {
 			p.Key = append(p.Key, c.Name)
 		}
 
@@ -196,7 +196,7 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 			case perDevice:
 				continue
 			case perName:
-				spread = append(spread, i)
+				perNameColumns = append(perNameColumns, i)
 			case perNameSteady:
 				steady = append(steady, i)
 			}
@@ -206,7 +206,7 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 		p.Long = append(p.Long, c)
 	}
 
-	if !explicit && len(slices.DeleteFunc(slices.Concat(spread, steady), func(i int) bool {
+	if !explicit && len(slices.DeleteFunc(slices.Concat(perNameColumns, steady), func(i int) bool {
 		return !s.Columns[i].HasFractions() || traits.IsValue(s, &s.Columns[i]) ||
 			vocab.UserSetting.MatchString(s.Columns[i].Name)
 	})) < 2 { // the steady columns are only metadata of a single value
@@ -217,13 +217,13 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 	if at := labelColumn(s, e, by); at >= 0 && len(s.Drafts) == 1 {
 		by = append(slices.Clone(by), at)
 	}
-	by = withUnit(s, e, by)
+	by = withUnitColumn(s, e, by)
 
-	wide := ColumnsFor(s, e, s.GroupByName(e, by), slices.Concat(spread, steady), by, explicit)
+	wide := ColumnsFor(s, e, s.GroupByName(e, by), slices.Concat(perNameColumns, steady), by, explicit)
 	if len(wide)+len(s.Columns) <= vocab.MaxColumns || steady == nil {
-		spread = append(spread, steady...)
+		perNameColumns = append(perNameColumns, steady...)
 	} else {
-		wide = ColumnsFor(s, e, s.GroupByName(e, by), spread, by, explicit)
+		wide = ColumnsFor(s, e, s.GroupByName(e, by), perNameColumns, by, explicit)
 	}
 
 	bytes := 0
@@ -235,7 +235,7 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 	}
 	a.SqlRoom -= bytes
 
-	if names := emptyNames(s, e, slices.Concat(devices, by), spread); names != nil {
+	if names := emptyNames(s, e, slices.Concat(devices, by), perNameColumns); names != nil {
 		a.Note(model.ValueLost, s.Name, "stream `%s`: nothing is stored for %s, because the messages name it but "+
 			"have no value where the others have theirs. If its value is in another field, list both fields in its "+
 			"column's `from` in edge.yaml, e.g. \"first(@.value, @.text)\"", s.Name,
@@ -248,7 +248,7 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 			prose.Labelled("measurement", prose.EachName(names)))
 	}
 
-	if lost := filledWithoutName(s, e, by[:len(p.By)], spread); lost != nil {
+	if lost := filledWithoutName(s, e, by[:len(p.By)], perNameColumns); lost != nil {
 		a.Note(model.ValueLost, s.Name, "stream `%s`: some readings have a value in %s, but lack %s. The tables have "+
 			"one column per %[3]s, so these readings are stored but not shown. To show them, use rows instead of "+
 			"columns: %[4]s", s.Name,
@@ -256,10 +256,10 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 			model.Guess{Stream: s.Name, Pivot: []string{model.NoColumns}}.Flag())
 	}
 
-	if left := omittedColumns(p, wide); len(left) > 0 {
+	if omitted := omittedColumns(p, wide); len(omitted) > 0 {
 		a.Note(model.ValueLost, s.Name, "stream `%s`: the values of %s are stored in the stream, but left out of its "+
 			"tables and dashboard. If you need them there, add them to the SELECT of the tables in pipeline.sql",
-			s.Name, traits.ColumnList(left))
+			s.Name, traits.ColumnList(omitted))
 	}
 
 	for _, t := range s.Drafts {
@@ -278,7 +278,7 @@ func omittedColumns(p *model.Pivot, wide []model.Column) []model.Column {
 				return strings.Contains(w.QualitySQL, c.Name)
 			})
 			mayChange := len(c.Stats.Distinct) > 1 || unusedStatus
-			relevant := mayChange && mayBeOfPart(&c) && traits.ColumnRelevance(&c) <= traits.RelevanceState
+			relevant := mayChange && mayBePartMeasurement(&c) && traits.ColumnRelevance(&c) <= traits.RelevanceState
 			if !relevant || slices.Contains(p.Key, c.Name) {
 				return true
 			}
@@ -295,7 +295,7 @@ func omittedColumns(p *model.Pivot, wide []model.Column) []model.Column {
 // onlyInUnnamedRows reports a column with values only in readings without a name, such as a position among inputs.
 func onlyInUnnamedRows(e *model.Readings, c int, names []int) bool {
 	for row, code := range e.Codes[c] {
-		if code > 0 && hasAny(e, names, row) {
+		if code > 0 && hasAnyValue(e, names, row) {
 			return false
 		}
 	}
@@ -313,8 +313,8 @@ func isOutsideList(s *model.Stream, e *model.Readings, i int, devices, by []int)
 	return e.Sequence(devices, by...).Together
 }
 
-// mayBeOfPart reports a column that may be a measurement of a device's part, even if it has not changed so far.
-func mayBeOfPart(c *model.Column) bool {
+// mayBePartMeasurement reports a column that may be a measurement of a device's part, even if it has not changed so far.
+func mayBePartMeasurement(c *model.Column) bool {
 	if c.IsUnitColumn() || strings.HasPrefix(c.From, "index(") {
 		return false
 	}
@@ -339,7 +339,7 @@ func emptyNames(s *model.Stream, e *model.Readings, by, columns []int) (names []
 // staleNames returns the names that had a value, but have none in their last reading.
 func staleNames(s *model.Stream, e *model.Readings, by []int) (names []string) {
 	values := traits.ValueIndexes(s)
-	has := func(row int) bool { return hasAny(e, values, row) }
+	has := func(row int) bool { return hasAnyValue(e, values, row) }
 	for _, m := range s.GroupByName(e, by) {
 		if m.When[s.Columns[by[len(by)-1]].Name] != "" && slices.ContainsFunc(m.Rows, has) && !has(m.Rows[len(m.Rows)-1]) {
 			names = append(names, m.Name)
@@ -351,14 +351,14 @@ func staleNames(s *model.Stream, e *model.Readings, by []int) (names []string) {
 // filledWithoutName returns the columns that have a value in a reading without a name. No pivoted column gets it.
 func filledWithoutName(s *model.Stream, e *model.Readings, by, columns []int) (out []model.Column) {
 	for _, i := range columns {
-		if slices.ContainsFunc(AllRows(e), func(row int) bool { return e.Text(i, row) != "" && !hasAny(e, by, row) }) {
+		if slices.ContainsFunc(AllRows(e), func(row int) bool { return e.Text(i, row) != "" && !hasAnyValue(e, by, row) }) {
 			out = append(out, s.Columns[i])
 		}
 	}
 	return out
 }
 
-func hasAny(e *model.Readings, columns []int, row int) bool {
+func hasAnyValue(e *model.Readings, columns []int, row int) bool {
 	return slices.ContainsFunc(columns, func(c int) bool { return e.Text(c, row) != "" })
 }
 
@@ -374,34 +374,34 @@ func replacesValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
 	return len(values) > 0 && e.Filled(i) > 0 && !s.Columns[i].IsUnitColumn()
 }
 
-// isOfDevice reports a column that describes the device or the message, whatever is measured.
-func isOfDevice(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
+// describesDevice reports a column that describes the device or the message, whatever is measured.
+func describesDevice(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
 	c := &s.Columns[i]
 	if traits.IsValue(s, c) || c.IsUnitColumn() {
 		return false
 	}
 
 	namesInList := strings.Contains(s.Columns[by[0]].From, "@") && s.Drafts[0].Rows != ""
-	around := namesInList && !e.Sequence(devices, i).Together && !strings.HasPrefix(c.From, "@.")
-	rowStatus := !around && (c.IsFlag() || traits.ReportsHealthy(s, c))
+	outsideElement := namesInList && !e.Sequence(devices, i).Together && !strings.HasPrefix(c.From, "@.")
+	rowStatus := !outsideElement && (c.IsFlag() || traits.ReportsHealthy(s, c))
 	if rowStatus && e.Filled(i) == len(e.Instants) { // equal for all names only until one fails
 		return false
 	}
 
 	_, changed := e.Changes(i, devices)
-	_, moves := e.Changes(i, slices.Concat(devices, by))
+	_, changedPerName := e.Changes(i, slices.Concat(devices, by))
 	if changed == 0 {
 		return true
 	}
 
-	ofMessage := around && (moves > 0 || e.Sequence(devices, i).Returns == 0)
+	ofMessage := outsideElement && (changedPerName > 0 || e.Sequence(devices, i).Returns == 0)
 	deviceWide := vocab.PowerSupply.MatchString(c.Name) || vocab.RadioWord.MatchString(c.Name) ||
 		vocab.Position.MatchString(c.Name)
 	return ofMessage || (c.Type != "STRING" && deviceWide)
 }
 
-// showsValue reports a column with the value as display text, unless it holds the labels of the names.
-func showsValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
+// holdsDisplayValue reports a column with the value as display text, unless it holds the labels of the names.
+func holdsDisplayValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
 	return vocab.ValueInWords.MatchString(s.Columns[i].Name) && i != labelColumn(s, e, by)
 }
 
@@ -417,12 +417,12 @@ func variesPerName(s *model.Stream, e *model.Readings, i int, keys []int) bool {
 	return !isMetadata && !vocab.TimeNames.MatchString(c.Name) && !c.Stats.AreTimes()
 }
 
-// withUnit adds the unit column to by, so that W and kW never share a column, unless a name has a unit only sometimes.
-func withUnit(s *model.Stream, e *model.Readings, by []int) []int {
+// withUnitColumn adds the unit column to by, so that W and kW never share a column, unless a name has a unit only sometimes.
+func withUnitColumn(s *model.Stream, e *model.Readings, by []int) []int {
 	for i := range s.Columns {
-		some := func(m model.Measurement) bool { n := e.ValuesIn(i, m.Rows).Count; return n > 0 && n < len(m.Rows) }
+		onlySometimes := func(m model.Measurement) bool { n := e.ValuesIn(i, m.Rows).Count; return n > 0 && n < len(m.Rows) }
 		candidate := s.Columns[i].IsUnitColumn() && !slices.Contains(by, i) && len(s.Drafts) == 1
-		if candidate && !slices.ContainsFunc(s.GroupByName(e, by), some) {
+		if candidate && !slices.ContainsFunc(s.GroupByName(e, by), onlySometimes) {
 			return append(slices.Clone(by), i)
 		}
 	}
@@ -430,7 +430,7 @@ func withUnit(s *model.Stream, e *model.Readings, by []int) []int {
 }
 
 // ColumnsFor returns a pivoted column for each measurement and each source column (of) that has values for it.
-func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, of, by []int,
+func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, sourceColumns, by []int,
 	explicit bool) (out []model.Column) {
 	var sources []model.Candidate
 	var taken []string
@@ -438,17 +438,17 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, of
 		taken = append(taken, c.Name)
 	}
 
-	slices.SortStableFunc(of, func(x, y int) int {
+	slices.SortStableFunc(sourceColumns, func(x, y int) int {
 		return traits.ValueRank(s, &s.Columns[x]) - traits.ValueRank(s, &s.Columns[y])
 	})
 
 	labels := columnLabels(s, e, list, by)
 	for n, m := range list {
 		first := true
-		for _, i := range of {
+		for _, i := range sourceColumns {
 			long, v := &s.Columns[i], e.ValuesIn(i, m.Rows)
 			// a probe that is not connected yet
-			if first && !slices.ContainsFunc(of, func(i int) bool { return e.ValuesIn(i, m.Rows).Count > 0 }) {
+			if first && !slices.ContainsFunc(sourceColumns, func(i int) bool { return e.ValuesIn(i, m.Rows).Count > 0 }) {
 				v.Add(decode.Value{}, time.Time{})
 			}
 			if explicit && isAlarmField(long) { // there may have been no alarm so far
@@ -462,27 +462,27 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, of
 			}
 
 			c := model.Column{Column: decode.Column{When: m.When}, PivotOf: long}
-			own := model.Candidate{From: long.From, Names: []string{labels[n]}, Stats: v, Text: long.AsJSON}
+			candidate := model.Candidate{From: long.From, Names: []string{labels[n]}, Stats: v, Text: long.AsJSON}
 			if long.AsJSON {
 				simple := scalarStats(e, i, m.Rows) // only other names may have objects there
-				own.Stats = cmp.Or(simple, v)
-				own.Text = simple == nil
+				candidate.Stats = cmp.Or(simple, v)
+				candidate.Text = simple == nil
 			}
 
 			needsSuffix := !first
 			if first && !traits.IsValue(s, long) {
-				needsSuffix = (!replacesValue(s, e, i, by) && len(of) > 1) || vocab.NamesQuantity(long.Name)
+				needsSuffix = (!replacesValue(s, e, i, by) && len(sourceColumns) > 1) || vocab.NamesQuantity(long.Name)
 			}
 			if needsSuffix {
-				own.Names[0] += "_" + long.Name
+				candidate.Names[0] += "_" + long.Name
 			} else {
-				own.Unit = cmp.Or(s.UnitUnder(e, m.Rows), long.DisplayUnit)
+				candidate.Unit = cmp.Or(s.UnitUnder(e, m.Rows), long.DisplayUnit)
 			}
 
 			c.IsPivotValue = first || (explicit && long.Watched)
 			c.QualitySQL = traits.QualityCondition(s, long)
 			first = false
-			sources = append(sources, own)
+			sources = append(sources, candidate)
 			out = append(out, c)
 		}
 	}
@@ -565,31 +565,31 @@ func columnLabels(s *model.Stream, e *model.Readings, list []model.Measurement, 
 
 // Widen adds to a draft the pivoted columns whose name and value fields it reads.
 func Widen(t *model.Draft, p *model.Pivot, wide []model.Column) {
-	had := slices.Clone(t.Columns)
+	original := slices.Clone(t.Columns)
 	find := func(name string) int {
-		return slices.IndexFunc(had, func(c model.Column) bool { return c.Name == name })
+		return slices.IndexFunc(original, func(c model.Column) bool { return c.Name == name })
 	}
 
-	own := *p
-	own.Long = nil
-	t.Pivot = &own
+	draftPivot := *p
+	draftPivot.Long = nil
+	t.Pivot = &draftPivot
 	for _, c := range p.Long {
 		if at := find(c.Name); at >= 0 {
 			if slices.Contains(p.By, c.Name) && c.Type != "BIGINT" { // when compares strings
-				had[at].Column = decode.Column{Name: c.Name, From: had[at].From, Value: had[at].Value,
-					Names: had[at].Names, Type: "STRING"}
+				original[at].Column = decode.Column{Name: c.Name, From: original[at].From, Value: original[at].Value,
+					Names: original[at].Names, Type: "STRING"}
 			}
-			own.Long = append(own.Long, had[at])
+			draftPivot.Long = append(draftPivot.Long, original[at])
 			t.Columns = slices.DeleteFunc(t.Columns, func(o model.Column) bool { return o.Name == c.Name })
 		}
 	}
 
 	for _, c := range wide {
-		other := func(name string) bool {
-			return find(name) < 0 || cmp.Or(had[find(name)].Value, c.When[name]) != c.When[name]
+		lacksName := func(name string) bool {
+			return find(name) < 0 || cmp.Or(original[find(name)].Value, c.When[name]) != c.When[name]
 		}
-		if at := find(c.PivotOf.Name); at >= 0 && !slices.ContainsFunc(p.By, other) {
-			c.From = had[at].From
+		if at := find(c.PivotOf.Name); at >= 0 && !slices.ContainsFunc(p.By, lacksName) {
+			c.From = original[at].From
 			if c.PivotOf.AsJSON && !c.AsJSON {
 				c.From = strings.TrimSuffix(strings.TrimPrefix(c.From, "json("), ")")
 			}

@@ -38,21 +38,21 @@ func DeviceColumn(s *model.Stream) (name, expression string) {
 func devicePrefixLength(names []string, separator string) int {
 	for n := 1; n <= traits.MaxNameLevels; n++ {
 		devices := map[string]bool{}
-		of := map[string]int{}
+		suffixCounts := map[string]int{}
 		for _, name := range names {
 			if pieces := strings.Split(name, separator); len(pieces) > n {
 				if vocab.NamesQuantity(pieces[n-1]) && !vocab.IsID(pieces[n-1]) && !vocab.IsMachine(pieces[n-1]) {
 					return 0
 				}
 				devices[strings.Join(pieces[:n], separator)] = true
-				of[strings.Join(pieces[n:], separator)]++
+				suffixCounts[strings.Join(pieces[n:], separator)]++
 			}
 		}
 
 		shared := 0
 		kinds := 0
-		for what, count := range of {
-			if count > 1 && strings.ContainsFunc(what, unicode.IsLetter) {
+		for suffix, count := range suffixCounts {
+			if count > 1 && strings.ContainsFunc(suffix, unicode.IsLetter) {
 				shared = shared + count
 				kinds = kinds + 1
 			}

@@ -54,7 +54,7 @@ func WriteStream(s *model.Stream, b *strings.Builder) {
 		if i == len(all)-1 {
 			comma = ""
 		}
-		writeCommented(b, fmt.Sprintf("  %s %s%s", sql.QuoteName(c.Name), c.Type, comma), "--", summary(c.Stats, c.Type))
+		writeCommented(b, fmt.Sprintf("  %s %s%s", sql.QuoteName(c.Name), c.Type, comma), "--", summarizeValues(c.Stats, c.Type))
 	}
 	b.WriteString(")" + sql.KeyOption(s.Keys()) + ";\n")
 }
@@ -122,20 +122,20 @@ func writeLatestTable(s *model.Stream, b *strings.Builder) {
 // with their age.
 func valueTimeSQL(s *model.Stream, value *model.Column) string {
 	last := func(c *model.Column) string { return "max(time) FILTER (WHERE " + traits.PresentSQL(s, c) + ")" }
-	const older = "CASE WHEN %s < %s THEN %[1]s ELSE %[2]s END"
+	const earlierOf = "CASE WHEN %s < %s THEN %[1]s ELSE %[2]s END"
 
 	if clock := value.Clock.Column; clock != "" {
-		return fmt.Sprintf(older, fmt.Sprintf("max_by(%s, time) FILTER (WHERE %[1]s IS NOT NULL)", sql.QuoteName(clock)),
+		return fmt.Sprintf(earlierOf, fmt.Sprintf("max_by(%s, time) FILTER (WHERE %[1]s IS NOT NULL)", sql.QuoteName(clock)),
 			last(value))
 	}
 	if c := traits.ClockBeside(s, value); c != nil {
-		return fmt.Sprintf(older, last(c), last(value))
+		return fmt.Sprintf(earlierOf, last(c), last(value))
 	}
 
 	newest := last(value)
 	heard, _ := traits.HeardBeside(s, value)
-	if own := cmp.Or(siblingTimeSQL(s, value), heard); own != "" {
-		newest = fmt.Sprintf("max(least(time, %s)) FILTER (WHERE %s)", own, traits.PresentSQL(s, value))
+	if measuredAt := cmp.Or(siblingTimeSQL(s, value), heard); measuredAt != "" {
+		newest = fmt.Sprintf("max(least(time, %s)) FILTER (WHERE %s)", measuredAt, traits.PresentSQL(s, value))
 	}
 	if value.When != nil { // the sensor may never have worked
 		return orFirstSeenSQL(s, newest, value)
@@ -144,9 +144,9 @@ func valueTimeSQL(s *model.Stream, value *model.Column) string {
 	main := s.MainValue()
 	soleMain := main != nil && main.Name == value.Name && len(s.Drafts) == 1
 	if soleMain && traits.InEachMessage(s, value.Name) && !value.Partial {
-		if has := hasProbeSQL(s, value); has != "" { // a new device's probe may never have worked
+		if hasProbe := hasProbeSQL(s, value); hasProbe != "" { // a new device's probe may never have worked
 			return fmt.Sprintf("coalesce(%s, min(time)%s)",
-				newest, strings.TrimSuffix(" FILTER (WHERE "+has+")", " FILTER (WHERE true)"))
+				newest, strings.TrimSuffix(" FILTER (WHERE "+hasProbe+")", " FILTER (WHERE true)"))
 		}
 	}
 	return newest
@@ -163,29 +163,29 @@ func orFirstSeenSQL(s *model.Stream, last string, c *model.Column) string {
 // hasProbeSQL returns the condition that a device should measure a value, or "": it sends a sentinel, or the
 // measurements that have always come with it. A battery does not count, since a door sensor on the same topic has one
 // too.
-func hasProbeSQL(s *model.Stream, of *model.Column) string {
+func hasProbeSQL(s *model.Stream, value *model.Column) string {
 	// Every freezer has a probe.
-	if slices.ContainsFunc(s.Keys(), vocab.IsKind) && (traits.IsTemperature(s, of) || vocab.OwnProbe.MatchString(of.Name)) {
+	if slices.ContainsFunc(s.Keys(), vocab.IsKind) && (traits.IsTemperature(s, value) || vocab.OwnProbe.MatchString(value.Name)) {
 		return "true"
 	}
 
-	var signs, others []string
-	if of.ValidWhen != "" || of.Stats.Sentinel != 0 {
-		signs = append(signs, sql.QuoteName(of.Name)+" IS NOT NULL")
+	var conditions, companions []string
+	if value.ValidWhen != "" || value.Stats.Sentinel != 0 {
+		conditions = append(conditions, sql.QuoteName(value.Name)+" IS NOT NULL")
 	}
 
 	for _, c := range s.Measurements() {
-		companion := c.Name != of.Name && traits.InEachMessage(s, c.Name) && vocab.NamesQuantity(c.Name)
+		companion := c.Name != value.Name && traits.InEachMessage(s, c.Name) && vocab.NamesQuantity(c.Name)
 		diagnostic := vocab.PowerSupply.MatchString(c.Name) || vocab.Diagnostic.MatchString(c.Name)
-		if companion && !diagnostic && len(others) < maxCompanions {
-			others = append(others, sql.QuoteName(c.Name)+" IS NOT NULL")
+		if companion && !diagnostic && len(companions) < maxCompanions {
+			companions = append(companions, sql.QuoteName(c.Name)+" IS NOT NULL")
 		}
 	}
 
-	if len(others) > 0 {
-		signs = append(signs, strings.Join(others, " AND "))
+	if len(companions) > 0 {
+		conditions = append(conditions, strings.Join(companions, " AND "))
 	}
-	return strings.Join(signs, " OR ")
+	return strings.Join(conditions, " OR ")
 }
 
 func perKeyPhrase(keys []string) string {
@@ -308,11 +308,11 @@ func writeLatestMetric(s *model.Stream, b *strings.Builder, c *model.Column) {
 const sparkplugMeansNote = "-- Nodes send only changes, so these are averages of the changes, and a minute without a " +
 	"change has no row.\n"
 
-// summary describes the observed values for a comment.
-func summary(s *payload.Stats, kind string) string {
-	some := s.Count - s.Nulls
+// summarizeValues describes the observed values for a comment.
+func summarizeValues(s *payload.Stats, kind string) string {
+	nonNull := s.Count - s.Nulls
 	switch {
-	case some == 0:
+	case nonNull == 0:
 		return "always null during discovery"
 	case (kind == "DOUBLE" || kind == "BIGINT") && s.Min < s.Max:
 		text := fmt.Sprintf("values seen: %s to %s", prose.Number(s.Min), prose.Number(s.Max))

@@ -123,15 +123,15 @@ func WriteMapping(t *model.Draft, b *strings.Builder) {
 	for _, s := range t.Samples {
 		topics[s.Topic] = true
 	}
-	what := prose.Count(len(topics), "topic") + ", such as " + prose.Clean(t.Samples[0].Topic, 60)
+	heading := prose.Count(len(topics), "topic") + ", such as " + prose.Clean(t.Samples[0].Topic, 60)
 	if t.Profile != nil {
-		what = t.Profile.Name + ": " + what
+		heading = t.Profile.Name + ": " + heading
 	}
 	if t.Product != "" {
-		what += ". Names and scales come from the profile of " + t.Product
+		heading += ". Names and scales come from the profile of " + t.Product
 	}
 
-	fmt.Fprintf(b, "  # %s\n", what)
+	fmt.Fprintf(b, "  # %s\n", heading)
 	fmt.Fprintf(b, "  - topic: %s\n", prose.Quote(m.Topic))
 
 	line := func(key, value, comment string) {
@@ -242,7 +242,7 @@ func writeColumns(t *model.Draft, b *strings.Builder) {
 		}
 
 		if len(c.Names) == 0 {
-			writeCommented(b, text+"}", "#", summary(c.Stats, c.Type))
+			writeCommented(b, text+"}", "#", summarizeValues(c.Stats, c.Type))
 			continue
 		}
 
@@ -294,7 +294,7 @@ func (f *Input) PageYAML() string {
 
 	units := map[string]string{}
 	example := ""
-	bad := ""
+	limit := ""
 	for _, s := range f.Streams {
 		for _, c := range s.Columns {
 			if have, ok := units[c.Name]; ok && have != c.DisplayUnit { // streams do not agree
@@ -303,7 +303,7 @@ func (f *Input) PageYAML() string {
 			units[c.Name] = c.DisplayUnit
 		}
 		if c := s.MainValue(); c != nil && example == "" {
-			example, bad = c.Name, prose.Number(model.SuggestedLimit(c.Stats.Min, c.Stats.Max))
+			example, limit = c.Name, prose.Number(model.SuggestedLimit(c.Stats.Min, c.Stats.Max))
 		}
 	}
 
@@ -313,16 +313,16 @@ func (f *Input) PageYAML() string {
 			b.WriteString("  columns:\n")
 		}
 
-		look := "title: " + prose.Quote(prose.Title(name))
+		settings := "title: " + prose.Quote(prose.Title(name))
 		if units[name] != "" {
-			look += ", unit: " + prose.Quote(prose.Clean(units[name], 20))
+			settings += ", unit: " + prose.Quote(prose.Clean(units[name], 20))
 		}
 		comment := ""
 		if name == example {
-			comment = fmt.Sprintf(`to show high values in red: {…, bad: "> %s"}`, bad)
+			comment = fmt.Sprintf(`to show high values in red: {…, bad: "> %s"}`, limit)
 		}
 
-		writeCommented(&b, fmt.Sprintf("    %s: {%s}", prose.QuoteIf(name), look), "#", comment)
+		writeCommented(&b, fmt.Sprintf("    %s: {%s}", prose.QuoteIf(name), settings), "#", comment)
 	}
 	return b.String()
 }

@@ -26,8 +26,8 @@ var onePair = vocab.Compile(`^\s*[A-Za-z_][\w .,\-/]*=[^=&;,]*$`)
 // xmlStart matches an opening element, but not <Idle|12.5>.
 var xmlStart = vocab.Compile(`^<[?!\pL_][\pL\d_.:\-]*(\s[^<]*)?/?>`)
 
-// labelled matches lines that only start like JSON: [pump-2] bar=3.1, or a quoted timestamp before other values.
-var labelled = vocab.Compile(`^\[[^\[\]",{}]+\] +\pL|^"[^"]*"[,;]`)
+// jsonLookalike matches lines that only start like JSON: [pump-2] bar=3.1, or a quoted timestamp before other values.
+var jsonLookalike = vocab.Compile(`^\[[^\[\]",{}]+\] +\pL|^"[^"]*"[,;]`)
 
 // Sample detects the format of a payload and parses it.
 func (d *Schema) Sample(m *recording.Message) payload.Sample {
@@ -48,7 +48,7 @@ func (d *Schema) Sample(m *recording.Message) payload.Sample {
 
 	// A small binary map or array starts this way. Without a control byte it would pass for text in a legacy encoding.
 	if (len(text) > 0 && !utf8.RuneStart(text[0])) || packedFloat(text) != "" {
-		if packed, ok := samplePacked(s); ok {
+		if packed, ok := sampleBinary(s); ok {
 			return packed
 		}
 	}
@@ -66,7 +66,7 @@ func (d *Schema) Sample(m *recording.Message) payload.Sample {
 		}
 	}
 
-	if packed, ok := samplePacked(s); ok {
+	if packed, ok := sampleBinary(s); ok {
 		return packed
 	}
 
@@ -77,15 +77,15 @@ func (d *Schema) Sample(m *recording.Message) payload.Sample {
 	return s
 }
 
-// samplePacked parses CBOR or MessagePack.
-func samplePacked(s payload.Sample) (payload.Sample, bool) {
+// sampleBinary parses CBOR or MessagePack.
+func sampleBinary(s payload.Sample) (payload.Sample, bool) {
 	for _, format := range []string{"cbor", "msgpack"} {
 		docs, err := decode.Look(format, "", "", false, s.Payload)
 		parsed := err == nil && len(docs) == 1
 		if parsed && (len(docs[0].Members) > 0 || packedFloat(s.Payload) == format) {
 			s.Docs = docs
 			s.Format = payload.Format{Name: "json", Packed: format}
-			return senML(s), true
+			return reparseSenML(s), true
 		}
 	}
 	return s, false
@@ -101,8 +101,8 @@ func packedFloat(payload []byte) string {
 		{0xCB, 9}: "msgpack"}[[2]int{int(payload[0]), len(payload)}]
 }
 
-// senML reparses a SenML pack (RFC 8428), recognized by a base field in its first record. CBOR uses numeric labels.
-func senML(s payload.Sample) payload.Sample {
+// reparseSenML reparses a SenML pack (RFC 8428), recognized by a base field in its first record. CBOR uses numeric labels.
+func reparseSenML(s payload.Sample) payload.Sample {
 	has := func(names ...string) func(decode.Value) bool {
 		return func(record decode.Value) bool {
 			return slices.ContainsFunc(record.Members, func(v decode.Value) bool { return slices.Contains(names, v.Key) })
@@ -137,13 +137,13 @@ func sampleText(s payload.Sample, text string) payload.Sample {
 			s.Format.Name = ""
 			s.Format.Unreadable = "the payloads are truncated or invalid XML"
 		}
-	case labelled.MatchString(trimmed):
+	case jsonLookalike.MatchString(trimmed):
 		return sampleDelimited(s, trimmed)
 	case strings.IndexByte("{[\"", trimmed[0]) >= 0:
 		j := sampleJSON(s)
 		structured := j.Format.Unreadable == "" && j.Docs[0].Kind >= decode.Array
 		if structured && (trimmed[0] == '{' || j.Docs[len(j.Docs)-1].Kind >= decode.Array) {
-			return senML(j)
+			return reparseSenML(j)
 		} else if trimmed[0] != '"' && !strings.HasPrefix(trimmed, "[") {
 			return j
 		}
@@ -217,7 +217,7 @@ func sampleDelimited(s payload.Sample, text string) payload.Sample {
 	for _, separator := range []string{"&", ";", "|", "\n", "\t", ","} {
 		if arePairs(text, separator) {
 			mayMixSeparators := oneLine && separator != "&" && separator != ","
-			if mayMixSeparators && pairWithin.MatchString(text) {
+			if mayMixSeparators && pairAfterComma.MatchString(text) {
 				separator = " "
 			}
 			return s.As("pairs", strings.TrimSuffix(separator, "&"))
@@ -255,30 +255,30 @@ func sampleDelimited(s payload.Sample, text string) payload.Sample {
 	return s.As("text", "")
 }
 
-// pairWithin matches a pair after a comma: 12:30 | room1: free, room2: full.
-var pairWithin = vocab.Compile(`[=:][^=:|;]*[^=:|;\s], *\pL[^\s=:,|;]*: *[^\s=:|;]`)
+// pairAfterComma matches a pair after a comma: 12:30 | room1: free, room2: full.
+var pairAfterComma = vocab.Compile(`[=:][^=:|;]*[^=:|;\s], *\pL[^\s=:,|;]*: *[^\s=:|;]`)
 
-// formPart matches a URL-encoded pair, whose value is everything after the equals sign.
-var formPart = vocab.Compile(`^[\pL_][\pL\d_.\-%]*=`)
+// urlEncodedPair matches a URL-encoded pair, whose value is everything after the equals sign.
+var urlEncodedPair = vocab.Compile(`^[\pL_][\pL\d_.\-%]*=`)
 
 // arePairs reports delimited key-value pairs. Leading parts may name the device, and 20,5 may be one value.
 func arePairs(text, separator string) bool {
-	n := 0
-	before := 0
+	pairs := 0
+	leading := 0
 	for part := range strings.SplitSeq(strings.TrimRight(text, separator+" \r\n"), separator) {
-		inForm := separator == "&" && formPart.MatchString(part)
+		inForm := separator == "&" && urlEncodedPair.MatchString(part)
 		switch {
 		case inForm, vocab.Pair.MatchString(part) && !strings.ContainsAny(part, "&;"):
-			n++
-		case n == 0:
-			before++
-		case separator != "," || !fraction.MatchString(part):
+			pairs++
+		case pairs == 0:
+			leading++
+		case separator != "," || !decimalFraction.MatchString(part):
 			return false
 		}
 	}
 
-	shortPrefix := before < 2 || (before <= n && separator != "\n")
-	return n > 1 && shortPrefix
+	shortPrefix := leading < 2 || (leading <= pairs && separator != "\n")
+	return pairs > 1 && shortPrefix
 }
 
 // areTabbedPairs reports lines of name, tab and value, as opposed to a table with a header and numbers below it.
@@ -308,8 +308,8 @@ func areTabbedPairs(text string) bool {
 	return len(seen) > 2 && numbers > 0 && !likeTable
 }
 
-// fraction is what follows a decimal comma.
-var fraction = vocab.Compile(`^\d+\D{0,4}$`)
+// decimalFraction is what follows a decimal comma.
+var decimalFraction = vocab.Compile(`^\d+\D{0,4}$`)
 
 // isHeader reports a CSV header line.
 func isHeader(line, separator string) bool {

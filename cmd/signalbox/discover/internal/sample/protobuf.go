@@ -34,33 +34,33 @@ func (a *sampler) schemaOf(path string, messages []recording.Message) (*Schema, 
 	}
 
 	out := &Schema{path: path, Topics: map[string]*protobuf.Message{}}
-	fits := map[string][]float64{}
+	scoresByTopic := map[string][]float64{}
 	for _, m := range messages {
 		if len(m.Payload) == 0 {
 			continue
 		}
-		have := fits[m.Topic]
-		if have == nil {
-			have = make([]float64, len(file.Roots()))
-			fits[m.Topic] = have
+		scores := scoresByTopic[m.Topic]
+		if scores == nil {
+			scores = make([]float64, len(file.Roots()))
+			scoresByTopic[m.Topic] = scores
 		}
 		for i, kind := range file.Roots() {
-			if fit := kind.Fit(m.Payload); fit == 0 || have[i] < 0 {
-				have[i] = -1
+			if fit := kind.Fit(m.Payload); fit == 0 || scores[i] < 0 {
+				scores[i] = -1
 			} else {
-				have[i] += fit
+				scores[i] += fit
 			}
 		}
 	}
 
-	for _, topic := range slices.Sorted(maps.Keys(fits)) {
-		have := fits[topic]
+	for _, topic := range slices.Sorted(maps.Keys(scoresByTopic)) {
+		scores := scoresByTopic[topic]
 		var best []*protobuf.Message
 		for i, kind := range file.Roots() {
-			if have[i] > 0 && have[i] == slices.Max(have) {
+			if scores[i] > 0 && scores[i] == slices.Max(scores) {
 				best = append(best, kind)
 			}
-			if have[i] > 0 &&
+			if scores[i] > 0 &&
 				slices.Contains(strings.Split(strings.ToLower(topic), "/"), strings.ToLower(vocab.LastPart(kind.Name))) {
 				best = []*protobuf.Message{kind}
 				break

@@ -31,22 +31,22 @@ import (
 var partialPath = vocab.Compile(`^(?:(?:part|hex|base64)\( *)+([$@][^,]*),`)
 
 // Decode runs the messages through the mappings, and looks for each of their values in the readings.
-func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, skipped func(topic string) bool,
+func Decode(mappings []decode.Mapping, messages []recording.Message, now time.Time, skipped func(topic string) bool,
 	schema *sample.Schema) (*model.Trial, error) {
-	d, err := decode.New(maps)
+	d, err := decode.New(mappings)
 	if err != nil {
 		return nil, err
 	}
 
 	out := &model.Trial{}
-	topics := make([]decode.Topics, len(maps))
-	for i := range maps {
-		if topics[i], err = decode.ParseTopics([]string{maps[i].Topic}); err != nil {
+	topics := make([]decode.Topics, len(mappings))
+	for i := range mappings {
+		if topics[i], err = decode.ParseTopics([]string{mappings[i].Topic}); err != nil {
 			return nil, err
 		}
 
-		out.Paths += " " + maps[i].Time.From + " " + maps[i].Time.Every + " " + maps[i].Time.Plus + " "
-		for _, c := range maps[i].Columns {
+		out.Paths += " " + mappings[i].Time.From + " " + mappings[i].Time.Every + " " + mappings[i].Time.Plus + " "
+		for _, c := range mappings[i].Columns {
 			if strings.Contains(c.From, "=='") {
 				out.Paths += c.From
 			}
@@ -66,7 +66,7 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 				out.Paths += " " + path + " " + strings.TrimSuffix(strings.TrimRight(path, "0123456789]"), "[") + " "
 			}
 			// the unit may also occur in messages without these rows
-			if maps[i].Rows != "" && strings.HasPrefix(c.From, "$.") && vocab.UnitName.MatchString(c.Name) {
+			if mappings[i].Rows != "" && strings.HasPrefix(c.From, "$.") && vocab.UnitName.MatchString(c.Name) {
 				out.Paths += " " + c.From + " "
 			}
 			if m := partialPath.FindStringSubmatch(c.From); m != nil { // no column need have all of the text
@@ -94,35 +94,35 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 		rows := d.Take()
 		s := schema.Sample(m)
 		if refused > 0 {
-			bad := rows[len(rows)-1]
+			rejection := rows[len(rows)-1]
 			rows = rows[:len(rows)-1]
-			if len(rows) == 0 && hasValue(&s) {
-				recordLoss(out, model.Loss{Topic: m.Topic, Key: model.WholeMessage, Value: bad.Cols[4].Datum(0).S,
-					Reason: decode.Reason(bad.Cols[3].Datum(0).S)})
+			if len(rows) == 0 && hasReadableValue(&s) {
+				recordLoss(out, model.Loss{Topic: m.Topic, Key: model.WholeMessage, Value: rejection.Cols[4].Datum(0).S,
+					Reason: decode.Reason(rejection.Cols[3].Datum(0).S)})
 			}
 		}
 
 		if len(rows) > 0 || refused == 0 {
 			at := slices.IndexFunc(topics, func(t decode.Topics) bool { return t.Has(m.Topic) })
 			if at >= 0 && len(rows) > 0 { // it may be for a fallback
-				at = max(at, slices.IndexFunc(maps, func(o decode.Mapping) bool {
-					return o.Fallback && o.Topic == maps[at].Topic && o.Stream == rows[0].Schema.Name
+				at = max(at, slices.IndexFunc(mappings, func(o decode.Mapping) bool {
+					return o.Fallback && o.Topic == mappings[at].Topic && o.Stream == rows[0].Schema.Name
 				}))
 			}
 
 			// a single message may not reveal its format
-			delimited := at >= 0 && (maps[at].Format == "csv" || maps[at].Format == "pairs")
+			delimited := at >= 0 && (mappings[at].Format == "csv" || mappings[at].Format == "pairs")
 			if delimited && s.Format.Name == "text" {
-				s = s.As(maps[at].Format, maps[at].Separator)
+				s = s.As(mappings[at].Format, mappings[at].Separator)
 			}
 			// format detection finds spurious values in these
-			if at >= 0 && (maps[at].Format == model.RawForm.Packed || maps[at].Format == model.NMEA) {
+			if at >= 0 && (mappings[at].Format == model.RawForm.Packed || mappings[at].Format == model.NMEA) {
 				s.Docs = nil
 			}
 
 			findLosses(out, &s, rows, at < 0 ||
-				slices.ContainsFunc(maps, func(o decode.Mapping) bool {
-					return o.Topic == maps[at].Topic && o.Time.From != "received"
+				slices.ContainsFunc(mappings, func(o decode.Mapping) bool {
+					return o.Topic == mappings[at].Topic && o.Time.From != "received"
 				}))
 		}
 
@@ -301,12 +301,12 @@ func Run(t *model.Trial, opt engine.Options, change ddl.Change) (*engine.Engine,
 }
 
 // WidenTypes changes a column to STRING if a value did not fit its type.
-func WidenTypes(tables []*model.Draft, faults []decode.Fault) (changed bool) {
+func WidenTypes(drafts []*model.Draft, faults []decode.Fault) (changed bool) {
 	for _, f := range faults {
 		if f.Reason != decode.WrongType {
 			continue
 		}
-		for _, t := range tables {
+		for _, t := range drafts {
 			for i := range t.Columns {
 				if c := &t.Columns[i]; t.Stream == f.Stream && c.Name == f.Column && canWiden(c) {
 					c.Type = "STRING"
@@ -359,13 +359,13 @@ func Lost(mappings []decode.Mapping, messages []recording.Message) ([]model.Loss
 	return t.Losses, nil
 }
 
-// hasValue reports a readable message with a value other than a timestamp or placeholder.
-func hasValue(s *payload.Sample) bool {
-	var some func(v decode.Value) bool
-	some = func(v decode.Value) bool {
-		return slices.ContainsFunc(v.Members, some) || (!vocab.TimeNames.MatchString(v.Key) && isValue(&v))
+// hasReadableValue reports a readable message with a value other than a timestamp or placeholder.
+func hasReadableValue(s *payload.Sample) bool {
+	var containsValue func(v decode.Value) bool
+	containsValue = func(v decode.Value) bool {
+		return slices.ContainsFunc(v.Members, containsValue) || (!vocab.TimeNames.MatchString(v.Key) && isValue(&v))
 	}
-	return s.Format.Unreadable == "" && (s.Docs == nil || slices.ContainsFunc(s.Docs, some))
+	return s.Format.Unreadable == "" && (s.Docs == nil || slices.ContainsFunc(s.Docs, containsValue))
 }
 
 // SchemaIn returns the protobuf types that the mappings assign to the messages' topics.

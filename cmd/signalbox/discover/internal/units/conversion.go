@@ -13,24 +13,24 @@ import (
 
 // valueOfUnit returns the index of the numeric column that a unit column describes, or -1 if that is ambiguous.
 func valueOfUnit(s *model.Stream, unit *model.Column) int {
-	holder, name := splitPath(unit)
-	of := strings.TrimSuffix(strings.TrimSuffix(vocab.Snake(name), vocab.LastPart(vocab.Snake(name))), "_") // power of power_unit
+	parent, name := splitPath(unit)
+	valueName := strings.TrimSuffix(strings.TrimSuffix(vocab.Snake(name), vocab.LastPart(vocab.Snake(name))), "_") // power of power_unit
 	at := -1
 	quantity := traits.DimensionOf(unit.Stats.First())
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		own, member := splitPath(c)
+		columnParent, field := splitPath(c)
 		numeric := c.Type == "DOUBLE" || c.Type == "BIGINT"
-		if c.Key || !numeric || !strings.HasPrefix(own, holder) {
+		if c.Key || !numeric || !strings.HasPrefix(columnParent, parent) {
 			continue
 		}
 
-		member = vocab.Snake(member)
-		measures := vocab.QuantityOf(member)
-		implied := of == "" && (vocab.GenericValue.MatchString(member) || measures == quantity)
-		described := strings.TrimSuffix(member, "_value") == of || implied
-		sibling := c.Type == "DOUBLE" && own == holder
-		mayShareUnit := of == "" && (measures == "" || measures == quantity)
+		field = vocab.Snake(field)
+		columnQuantity := vocab.QuantityOf(field)
+		implied := valueName == "" && (vocab.GenericValue.MatchString(field) || columnQuantity == quantity)
+		described := strings.TrimSuffix(field, "_value") == valueName || implied
+		sibling := c.Type == "DOUBLE" && columnParent == parent
+		mayShareUnit := valueName == "" && (columnQuantity == "" || columnQuantity == quantity)
 
 		switch {
 		case at < 0 && sibling && described:
@@ -45,35 +45,35 @@ func valueOfUnit(s *model.Stream, unit *model.Column) int {
 // isOverridden reports whether the user has set how a value or its unit is read. The setting may refer to the
 // column by a new name.
 func isOverridden(l model.SettingList, s *model.Stream, value, unit *model.Column) bool {
-	return slices.ContainsFunc(l, func(said model.Setting) bool {
-		own := said.Column == value.Name || (said.Column != model.TimeColumn && !s.Drafts[0].HasColumn(said.Column))
-		setsValue := own && slices.Contains([]string{"unit", "from", "type"}, said.Key)
-		return said.Stream == s.Name && (said.Column == unit.Name || setsValue)
+	return slices.ContainsFunc(l, func(setting model.Setting) bool {
+		own := setting.Column == value.Name || (setting.Column != model.TimeColumn && !s.Drafts[0].HasColumn(setting.Column))
+		setsValue := own && slices.Contains([]string{"unit", "from", "type"}, setting.Key)
+		return setting.Stream == s.Name && (setting.Column == unit.Name || setsValue)
 	})
 }
 
-// convert converts a column in mixed units, such as W and kW, to the one with the shortest name, whatever the order
+// convertToOneUnit converts a column in mixed units, such as W and kW, to the one with the shortest name, whatever the order
 // of arrival. It reports false if a value has no unit or an incompatible one.
-func convert(c *model.Column, e *model.Readings, at, u int, unit *model.Column) bool {
-	own := slices.MinFunc(unit.Stats.Distinct, func(x, y string) int { return cmp.Or(len(x)-len(y), cmp.Compare(x, y)) })
-	others := map[string]float64{}
+func convertToOneUnit(c *model.Column, e *model.Readings, valueIndex, unitIndex int, unit *model.Column) bool {
+	target := slices.MinFunc(unit.Stats.Distinct, func(x, y string) int { return cmp.Or(len(x)-len(y), cmp.Compare(x, y)) })
+	factors := map[string]float64{}
 	var numbers []float64
-	for row, code := range e.Codes[at] {
+	for row, code := range e.Codes[valueIndex] {
 		if code == 0 {
 			continue
 		}
 
-		many := 1.0
-		if said := e.Text(u, row); said != own {
-			many = vocab.Multiple(said, own)
-			if many == 0 {
+		factor := 1.0
+		if sentUnit := e.Text(unitIndex, row); sentUnit != target {
+			factor = vocab.Multiple(sentUnit, target)
+			if factor == 0 {
 				return false
 			}
-			others[said] = many
+			factors[sentUnit] = factor
 		}
-		numbers = append(numbers, catalog.Rounded(e.Numbers[at][row]*many))
+		numbers = append(numbers, catalog.Rounded(e.Numbers[valueIndex][row]*factor))
 	}
 
-	c.Unit, c.Units, c.UnitFrom, c.DisplayUnit, c.Stats, c.Scaled = own, others, unit.From, own, ValuesOf(numbers), true
+	c.Unit, c.Units, c.UnitFrom, c.DisplayUnit, c.Stats, c.Scaled = target, factors, unit.From, target, ValuesOf(numbers), true
 	return true
 }

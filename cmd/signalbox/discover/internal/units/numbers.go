@@ -21,7 +21,7 @@ func namesIDOrBytes(name string) bool {
 // findNumbers marks non-key columns that were typed as strings by name or notation, but behave as numbers. Zero-padded
 // digits qualify if they change like a measurement, are named as one, or resemble a column that changes.
 func findNumbers(s *model.Stream, e *model.Readings, keys []int) {
-	var moving []*model.Column
+	var changing []*model.Column
 	padsNumbers := false
 	for i := range s.Columns {
 		c := &s.Columns[i]
@@ -31,7 +31,7 @@ func findNumbers(s *model.Stream, e *model.Readings, keys []int) {
 		namedAsString := vocab.PhoneWord.MatchString(c.Name) || namesIDOrBytes(c.Name) ||
 			vocab.TimeNames.MatchString(c.Name)
 		if plausible && !namedAsString {
-			moving = append(moving, c)
+			changing = append(changing, c)
 			padsNumbers = padsNumbers || (changed > 1 && changed*2 >= pairs)
 		}
 		padsNumbers = padsNumbers || (c.Type == "DOUBLE" && c.Stats.Padded()) // retyped in an earlier pass
@@ -50,7 +50,7 @@ func findNumbers(s *model.Stream, e *model.Readings, keys []int) {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		padded := padsNumbers && !c.Key && c.Stats.Padded()
-		c.Numeric = c.Numeric || (padded && slices.ContainsFunc(moving, func(m *model.Column) bool {
+		c.Numeric = c.Numeric || (padded && slices.ContainsFunc(changing, func(m *model.Column) bool {
 			namedAsString := namesIDOrBytes(c.Name) || vocab.ProductInfo.MatchString(c.Name)
 			return m == c || (len(m.Stats.Distinct[0]) == len(c.Stats.Distinct[0]) && !namedAsString)
 		}))

@@ -129,8 +129,8 @@ func variesBelow(s *payload.Stats, bound float64) bool {
 func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 	by := provenDivisor(s, c)
 	name := traits.QuantityName(s, c)
-	witness := false
-	finest := 1.0
+	hasEvidence := false
+	maxProven := 1.0
 	thermal := vocab.Temperature.MatchString(name) ||
 		(vocab.SetPoint.MatchString(name) && c.Stats.Magnitude() >= maxUsualDegrees)
 
@@ -148,9 +148,9 @@ func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 		o := &s.Columns[i]
 		proved := provenDivisor(s, o)
 		integerHumidity := o.Stats.Integers && c.Stats.Integers && vocab.Humidity.MatchString(o.Name)
-		witness = witness || proved > 1 || integerHumidity
+		hasEvidence = hasEvidence || proved > 1 || integerHumidity
 		if !vocab.Frequency.MatchString(o.Name) { // a frequency has more decimals than other values
-			finest = max(finest, proved)
+			maxProven = max(maxProven, proved)
 		}
 		// the temperatures of a device share one scale
 		if thermal && vocab.Temperature.MatchString(o.Name) && traits.LooksScaled(s, o) {
@@ -159,12 +159,12 @@ func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 	}
 
 	size := c.Stats.Magnitude()
-	mayBeHundredths := finest >= 100
+	mayBeHundredths := maxProven >= 100
 	ambientTenths := vocab.Temperature.MatchString(name) && size < maxAmbientTenths && !mayBeHundredths
 	switch {
-	case thermal && by == 100 && hasOneFlame(s):
+	case thermal && by == 100 && hasFewHotTemperatures(s):
 		return 10
-	case by > 1 || !witness || !traits.LooksScaled(s, c):
+	case by > 1 || !hasEvidence || !traits.LooksScaled(s, c):
 		return by
 	case ambientTenths && variesBelow(c.Stats, -maxUsualDegrees): // freezers among fridges
 		return 10
@@ -178,8 +178,8 @@ func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 	return 1
 }
 
-// hasOneFlame reports that few temperatures exceed three digits. Then all are in tenths, and those few are in a fire.
-func hasOneFlame(s *model.Stream) bool {
+// hasFewHotTemperatures reports that few temperatures exceed three digits. Then all are in tenths, and those few are in a fire.
+func hasFewHotTemperatures(s *model.Stream) bool {
 	low, high := 0, 0
 	for i := range s.Columns {
 		if c := &s.Columns[i]; vocab.Temperature.MatchString(traits.QuantityName(s, c)) && traits.LooksScaled(s, c) &&

@@ -48,24 +48,24 @@ func findSentinels(s *model.Stream, e *model.Readings) {
 			continue
 		}
 
-		all := e.NumberSeries(i, by)
-		for _, own := range all {
-			for _, f := range slices.Compact(slices.Sorted(slices.Values(own))) {
+		allSeries := e.NumberSeries(i, by)
+		for _, series := range allSeries {
+			for _, f := range slices.Compact(slices.Sorted(slices.Values(series))) {
 				known := f == c.Stats.Sentinel && f != 0
 				if known || len(c.Sentinels) == model.MaxFlagValues ||
 					slices.ContainsFunc(c.Sentinels, func(o model.Sentinel) bool { return o.Number == f }) {
 					continue
 				}
-				if odd, ok := sentinelOf(s, c, f, own, all); ok {
-					odd.Sure = odd.Sure && c.NoValue == nil // the user's list takes precedence
-					c.Sentinels = append(c.Sentinels, odd)
+				if sentinel, ok := sentinelOf(s, c, f, series, allSeries); ok {
+					sentinel.Sure = sentinel.Sure && c.NoValue == nil // the user's list takes precedence
+					c.Sentinels = append(c.Sentinels, sentinel)
 				}
 			}
 		}
 
 		if sentinelSQL(c) != "" {
 			v, rest := *c.Stats,
-				ValuesOf(slices.DeleteFunc(slices.Concat(all...), func(f float64) bool { return traits.LeavesOut(c, f) }))
+				ValuesOf(slices.DeleteFunc(slices.Concat(allSeries...), func(f float64) bool { return traits.LeavesOut(c, f) }))
 			v.Min = rest.Min
 			v.Max = rest.Max
 			c.Stats = &v
@@ -82,15 +82,15 @@ func ValuesOf(list []float64) *payload.Stats {
 	return v
 }
 
-// isSuspect reports a possible value that devices also use as a sentinel. name is the column's quantity name.
-func isSuspect(s *model.Stream, c *model.Column, name string, f float64) bool {
+// mayBeSentinel reports a possible value that devices also use as a sentinel. name is the column's quantity name.
+func mayBeSentinel(s *model.Stream, c *model.Column, name string, f float64) bool {
 	isStatus := c.IsDiagnostic() || c.IsFlag() || strings.HasPrefix(name, "is_")
 	if isStatus || (f == -1 && c.IsCode()) {
 		return false
 	}
 
 	sent := c.RawNumber(f)
-	if (f != 0 && slices.Contains(model.FullScale, sent)) || allSegments.MatchString(prose.Number(sent)) {
+	if (f != 0 && slices.Contains(model.FullScale, sent)) || allSegmentsLit.MatchString(prose.Number(sent)) {
 		return true
 	}
 
@@ -107,73 +107,73 @@ func isSuspect(s *model.Stream, c *model.Column, name string, f float64) bool {
 }
 
 // sentinelOf compares a value with the other readings of its device, or of all devices if it has no others.
-func sentinelOf(s *model.Stream, c *model.Column, f float64, own []float64, all [][]float64) (odd model.Sentinel, ok bool) {
+func sentinelOf(s *model.Stream, c *model.Column, f float64, series []float64, allSeries [][]float64) (sentinel model.Sentinel, ok bool) {
 	name := traits.QuantityName(s, c)
 	sent := c.RawNumber(f)
 	isTotal := vocab.MeterReadingTerm.MatchString(name) && !vocab.PeriodTerm.MatchString(name)
-	if f == 0 && isTotal && resumesAfterZero(own) {
-		return model.Sentinel{Beside: prose.Number(own[len(own)-1]), Sure: true}, true
+	if f == 0 && isTotal && resumesAfterZero(series) {
+		return model.Sentinel{Beside: prose.Number(series[len(series)-1]), Sure: true}, true
 	}
 
-	never := isImpossible(s, c, f)
-	if !never && !isSuspect(s, c, name, f) {
-		return odd, false
+	impossible := isImpossible(s, c, f)
+	if !impossible && !mayBeSentinel(s, c, name, f) {
+		return sentinel, false
 	}
 
-	is := func(g float64) bool { return g == f || slices.Contains(payload.KnownSentinels, c.RawNumber(g)) }
-	others := ValuesOf(slices.DeleteFunc(slices.Clone(own), is))
-	alone := others.Count == 0
-	if alone {
-		others = ValuesOf(slices.DeleteFunc(slices.Concat(all...), is))
+	isExcluded := func(g float64) bool { return g == f || slices.Contains(payload.KnownSentinels, c.RawNumber(g)) }
+	others := ValuesOf(slices.DeleteFunc(slices.Clone(series), isExcluded))
+	noOtherReadings := others.Count == 0
+	if noOtherReadings {
+		others = ValuesOf(slices.DeleteFunc(slices.Concat(allSeries...), isExcluded))
 	}
 
-	odd = model.Sentinel{Number: f, Beside: others.First(), Sure: true}
-	room := minSentinelGap + 2*(others.Max-others.Min) + others.Magnitude()/4
-	if (alone && len(own) > 2) || f == 0 { // devices differ anyway
-		room = min(room, minSentinelGap+math.Abs(f)/4)
+	sentinel = model.Sentinel{Number: f, Beside: others.First(), Sure: true}
+	minDistance := minSentinelGap + 2*(others.Max-others.Min) + others.Magnitude()/4
+	if (noOtherReadings && len(series) > 2) || f == 0 { // devices differ anyway
+		minDistance = min(minDistance, minSentinelGap+math.Abs(f)/4)
 	}
 	strayMinInt8 := f == math.MinInt8 && !c.Stats.Integers && others.Min > minOutdoorDegrees
 
 	switch {
-	case never:
-		return odd, others.Count == 0 || f < others.Min || f > others.Max
+	case impossible:
+		return sentinel, others.Count == 0 || f < others.Min || f > others.Max
 	case f == -1 && !traits.IsTemperature(s, c):
-		odd.Sure = vocab.NeverNegative.MatchString(name) || !vocab.EitherSign.MatchString(name)
+		sentinel.Sure = vocab.NeverNegative.MatchString(name) || !vocab.EitherSign.MatchString(name)
 		if others.Min >= 0 && others.Min < minSentinelGap && !vocab.NeverNegative.MatchString(name) { // floor -1 exists
-			odd.Sure = false
-			return odd, c.Stats.Integers && others.Max > 1 && !vocab.OftenZero.MatchString(name)
+			sentinel.Sure = false
+			return sentinel, c.Stats.Integers && others.Max > 1 && !vocab.OftenZero.MatchString(name)
 		}
-		return odd, others.Min >= 0
+		return sentinel, others.Min >= 0
 	case f == 0:
 		alwaysPositive := vocab.Humidity.MatchString(name) ||
 			(vocab.AboveZero.MatchString(name) && !vocab.DosingTerm.MatchString(name))
-		warm := others.Min > minWarmDegrees && (!c.Stats.Integers || !alone)
-		odd.Sure = alwaysPositive || (warm && traits.IsTemperature(s, c))
+		warm := others.Min > minWarmDegrees && (!c.Stats.Integers || !noOtherReadings)
+		sentinel.Sure = alwaysPositive || (warm && traits.IsTemperature(s, c))
 	case strayMinInt8 && traits.IsTemperature(s, c):
-	case alone, f == -1: // a device may be steady
-		odd.Sure = false
+	case noOtherReadings, f == -1: // a device may be steady
+		sentinel.Sure = false
 	case f < 0:
-		odd.Sure = f < others.Min && !vocab.EitherSign.MatchString(name)
+		sentinel.Sure = f < others.Min && !vocab.EitherSign.MatchString(name)
 	default:
 		mayJump := vocab.AtItsEnd.MatchString(name) || vocab.OftenZero.MatchString(name) ||
 			vocab.NotAveraged.MatchString(name)
-		odd.Sure = !mayJump && (sent < minRangeEnd || sent > maxRangeEnd)
+		sentinel.Sure = !mayJump && (sent < minRangeEnd || sent > maxRangeEnd)
 	}
 
-	return odd, others.Count > 0 && (f > others.Max+room || f < others.Min-room)
+	return sentinel, others.Count > 0 && (f > others.Max+minDistance || f < others.Min-minDistance)
 }
 
 // resumesAfterZero reports a meter that sends 0 and then returns to its total, as after a restart of its reader. A meter
 // that was reset stays low.
-func resumesAfterZero(own []float64) bool {
-	rest := slices.DeleteFunc(slices.Clone(own), func(f float64) bool { return f == 0 })
-	last := own[len(own)-1]
+func resumesAfterZero(series []float64) bool {
+	rest := slices.DeleteFunc(slices.Clone(series), func(f float64) bool { return f == 0 })
+	last := series[len(series)-1]
 	isTotal := len(rest) > 2 && slices.IsSorted(rest) && rest[0] > minMeterReading
 	return isTotal && last > rest[0] && last < maxMeterGrowth*rest[0]
 }
 
-// allSegments matches what a seven-segment display shows with all segments lit.
-var allSegments = vocab.Compile(`^-?888\.?8+$`)
+// allSegmentsLit matches what a seven-segment display shows with all segments lit.
+var allSegmentsLit = vocab.Compile(`^-?888\.?8+$`)
 
 // allBitsSet is what Modbus, CAN and Zigbee send in a register that has no value.
 var allBitsSet = []float64{math.MaxInt16, math.MaxUint16, math.MaxInt32, math.MaxUint32}
@@ -204,7 +204,7 @@ func isImpossible(s *model.Stream, c *model.Column, f float64) bool {
 	switch {
 	case humidity && f > maxHumidity && slices.Contains(model.FullScale, f):
 		return true
-	case temperature && (noProbe || allSegments.MatchString(prose.Number(f))):
+	case temperature && (noProbe || allSegmentsLit.MatchString(prose.Number(f))):
 		return true
 	case slices.Contains(allBitsSet, sent) && !temperature && !c.Scaled:
 		return !vocab.MayBeFull.MatchString(name) && !vocab.UserSetting.MatchString(name) && !c.IsCode()
@@ -218,9 +218,9 @@ func isImpossible(s *model.Stream, c *model.Column, f float64) bool {
 // sentinelSQL returns the condition that excludes the certain sentinels of a column, or "" if it has none.
 func sentinelSQL(c *model.Column) string {
 	var list []string
-	for _, odd := range c.Sentinels {
-		if odd.Sure {
-			list = append(list, fmt.Sprint(odd.Number))
+	for _, sentinel := range c.Sentinels {
+		if sentinel.Sure {
+			list = append(list, fmt.Sprint(sentinel.Number))
 		}
 	}
 	if len(list) == 0 {

@@ -44,7 +44,7 @@ func ChooseScaling(s *model.Stream, e *model.Readings, settings model.SettingLis
 
 		c := &s.Columns[at]
 		convertible := traits.Unscaled(c) && c.Stats.Sentinel == 0 && !isOverridden(settings, s, c, unit)
-		if convertible && convert(c, e, at, u, unit) {
+		if convertible && convertToOneUnit(c, e, at, u, unit) {
 			out.Note(model.MixedUnits, s.Name, "stream `%s`: column `%s` arrives in several units (e.g. %s). "+
 				"All values are converted to %s. No action is needed",
 				s.Name, c.Name, unit.Stats.Examples(), c.Unit)

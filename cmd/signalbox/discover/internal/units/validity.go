@@ -21,11 +21,11 @@ const (
 
 // setValidity sets the conditions under which measurements and positions are valid.
 func setValidity(s *model.Stream) {
-	at := traits.Positions(s)
-	counting := slices.Concat(s.Measurements(), at)
+	positions := traits.Positions(s)
+	checked := slices.Concat(s.Measurements(), positions)
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if !slices.Contains(counting, c) && c.Sentinels == nil {
+		if !slices.Contains(checked, c) && c.Sentinels == nil {
 			if c.IsPivotValue && c.Type == "BOOLEAN" { // an unreadable switch is not "off"
 				c.ValidWhen = traits.QualityCondition(s, c)
 			}
@@ -36,29 +36,29 @@ func setValidity(s *model.Stream) {
 			continue
 		}
 
-		when := []string{traits.QualityCondition(s, c), sentinelSQL(c)}
+		conditions := []string{traits.QualityCondition(s, c), sentinelSQL(c)}
 		other := cmp.Or(traits.OtherCoordinate(s, c), climatePartner(s, c))
 		arrivesAlone := c.From == "$" || c.When != nil
 		if other != nil && arrivesAlone && vocab.Position.MatchString(c.Name) {
-			when = append(when, sql.QuoteName(c.Name)+" <> 0")
+			conditions = append(conditions, sql.QuoteName(c.Name)+" <> 0")
 		} else if other != nil { // a receiver without a fix, a sensor that does not answer
-			when = append(when,
+			conditions = append(conditions,
 				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(other.Name)))
 		}
 
 		isAltitude := vocab.Altitude.MatchString(c.Name) && c.Type == "DOUBLE" && c.When == nil
-		if isAltitude && len(at) == 2 && len(s.Drafts) == 1 { // also 0 without a fix
-			when = append(when,
-				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(at[0].Name)))
+		if isAltitude && len(positions) == 2 && len(s.Drafts) == 1 { // also 0 without a fix
+			conditions = append(conditions,
+				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(positions[0].Name)))
 		}
 
 		moderateDecimals := !c.Stats.Integers && c.Stats.Max < maxLoRaDegrees
 		if traits.IsTemperature(s, c) && moderateDecimals && traits.IsLoRa(s) { // 0x7FFF in hundredths
-			when = append(when, sql.QuoteName(c.Name)+" NOT IN (327.6, 327.67)")
+			conditions = append(conditions, sql.QuoteName(c.Name)+" NOT IN (327.6, 327.67)")
 		}
 
-		when = append(when, probeCondition(s, c))
-		c.ValidWhen = strings.Join(slices.DeleteFunc(when, func(w string) bool { return w == "" }), " AND ")
+		conditions = append(conditions, probeCondition(s, c))
+		c.ValidWhen = strings.Join(slices.DeleteFunc(conditions, func(w string) bool { return w == "" }), " AND ")
 	}
 }
 
@@ -107,7 +107,7 @@ func climatePartner(s *model.Stream, c *model.Column) *model.Column {
 }
 
 // splitPath splits the path of a column into the parent object and the field name.
-func splitPath(c *model.Column) (holder, name string) {
+func splitPath(c *model.Column) (parent, name string) {
 	at := strings.LastIndexByte(c.From, '.') + 1
 	return c.From[:at], c.From[at:]
 }
