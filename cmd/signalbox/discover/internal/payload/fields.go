@@ -12,22 +12,22 @@ import (
 )
 
 const (
-	minSharedFields   = 2   // between the items of a collection
-	minItemSimilarity = 0.8 // share of common fields between the items of a collection
-	minLikeSimilarity = 0.5 // share of common paths between two fields of one kind
+	minSharedFields   = 2   // the fields that the items of a collection must have in common
+	minItemSimilarity = 0.8 // the share of fields that those items must have in common
+	minLikeSimilarity = 0.5 // the share of paths that two fields of one kind must have in common
 	maxSmallCount     = 3   // a count this low can be expected to reach 0
 )
 
 // Field aggregates the values that all messages have at one path.
 type Field struct {
 	Key      string
-	Root     bool // the message itself
+	Root     bool // the field is the message itself
 	Count    int
-	Stats    Stats // of scalar values
+	Stats    Stats // the statistics of the scalar values
 	Objects  []Container
 	Arrays   []Container
-	Children []*Field // of the objects
-	Index    map[string]*Field
+	Children []*Field          // the fields of the objects
+	Index    map[string]*Field // the children, by key
 }
 
 // Container is an array or object of a message.
@@ -38,15 +38,17 @@ type Container struct {
 
 // Format describes a payload's encoding, in the terms of a mapping.
 type Format struct {
-	Name string // the mapping's format; "" if unreadable
-	// cbor, msgpack, xml, senml, nmea, protobuf or sparkplug, for which Name is json; or bytes, for which it is text
+	// Name is the mapping's format, or "" if the payload is unreadable.
+	Name string
+	// Packed is the actual format, where it differs from Name. It is cbor, msgpack, xml, senml, nmea, protobuf or
+	// sparkplug if Name is json, and bytes if Name is text.
 	Packed     string
 	Separator  string
 	Encoding   string
-	Header     bool   // csv: the first line has the names
-	Schema     string // protobuf: the .proto file
-	Message    string // and its message
-	List       bool   // json: an array, not of objects
+	Header     bool   // for CSV: the first line has the names
+	Schema     string // for protobuf: the .proto file
+	Message    string // for protobuf: the message type
+	List       bool   // for JSON: the payload is an array without objects
 	Unreadable string // why the payload cannot be parsed
 }
 
@@ -54,10 +56,11 @@ type Format struct {
 type Sample struct {
 	*recording.Message
 	Format Format
-	Docs   []decode.Value // nil for line protocol and what cannot be read
-	Lines  string         // line protocol
+	Docs   []decode.Value // nil for line protocol and unreadable payloads
+	Lines  string         // the payload, if it is line protocol
 }
 
+// Add records a value and, if it is an object, the values of its fields.
 func (f *Field) Add(v *decode.Value, received time.Time) {
 	switch f.Count++; v.Kind {
 	case decode.Array:
@@ -95,7 +98,8 @@ func (f *Field) child(key string) *Field {
 	return f.Index[key]
 }
 
-// MergeFields merges the elements of arrays, or the fields of objects, into one field.
+// MergeFields merges the elements of arrays, or the fields of objects, into one field. Unless want is nil, it selects
+// the values to merge.
 func MergeFields(key string, list []Container, want func(*decode.Value) bool) *Field {
 	out := &Field{Key: key}
 	for _, p := range list {
@@ -120,7 +124,7 @@ func MergeFields(key string, list []Container, want func(*decode.Value) bool) *F
 // HasValues reports whether any value is neither null nor a placeholder such as n/a.
 func (f *Field) HasValues() bool { return f.Stats.Count-f.Stats.Nulls-f.Stats.Unknown > 0 }
 
-// Lengths returns how many elements the arrays have.
+// Lengths returns the smallest and the largest length of the arrays.
 func (f *Field) Lengths() (least, most int) {
 	least = len(f.Arrays[0].Members)
 	for _, a := range f.Arrays {
@@ -142,7 +146,8 @@ func (f *Field) CalledAsValue() bool {
 		!slices.ContainsFunc(f.Children, func(k *Field) bool { return vocab.HasMeasurement(k.Key) })
 }
 
-// Grouped returns 1 for several values keyed by an address or a long number. Siblings are compared with such a field.
+// Grouped returns 1 if the field holds several values and its key is an address or a long number, and otherwise 0. Such
+// a field sorts first, so that its siblings are compared with it.
 func (f *Field) Grouped() int {
 	if len(f.Children) > 1 && vocab.IsHardID(f.Key) {
 		return 1
@@ -150,14 +155,14 @@ func (f *Field) Grouped() int {
 	return 0
 }
 
-// Boxed reports a scalar wrapped in an array: [21.5].
+// Boxed reports whether every value is a scalar wrapped in an array, such as [21.5].
 func (f *Field) Boxed() bool {
 	return len(f.Arrays) == f.Count && f.Count > 0 && !slices.ContainsFunc(f.Arrays, func(a Container) bool {
 		return len(a.Members) != 1 || a.Members[0].Kind >= decode.Array
 	})
 }
 
-// Several reports a collection of similar objects under a plural key:
+// Several reports whether the field is a collection of similar objects under a plural key, such as
 // "cameras":{"front":{…},"back":{…}}.
 func (f *Field) Several() bool {
 	if !vocab.Plural.MatchString(f.Key) || vocab.VagueLevel.MatchString(f.Key) || len(f.Children) < 2 {
@@ -173,18 +178,18 @@ func (f *Field) Several() bool {
 	})
 }
 
-// InTurn reports numbered fields that arrive one per message: {"probe_1":…}, then {"probe_2":…}.
+// InTurn reports whether the children are numbered and arrive one per message, as in {"probe_1":…}, then {"probe_2":…}.
 func (f *Field) InTurn() bool {
 	return f.oneChildPerObject() &&
 		!slices.ContainsFunc(f.Children, func(k *Field) bool { return !vocab.SameStem(k.Key, f.Children[0].Key) })
 }
 
-// oneChildPerObject reports several fields that never arrive together.
+// oneChildPerObject reports whether the field has several children that never arrive together.
 func (f *Field) oneChildPerObject() bool {
 	return len(f.Children) > 1 && !slices.ContainsFunc(f.Objects, func(o Container) bool { return len(o.Members) != 1 })
 }
 
-// OfPoints reports arrays of timestamped values that are keyed by path:
+// OfPoints reports whether the children are arrays of timestamped values that are keyed by path, such as
 // "plant/pump1/flow":[{"v":5,"ts":…}].
 func (f *Field) OfPoints() bool {
 	return len(f.Children) > 2 && !slices.ContainsFunc(f.Children, func(k *Field) bool {
@@ -193,8 +198,8 @@ func (f *Field) OfPoints() bool {
 	})
 }
 
-// OfGateway reports the ThingsBoard gateway format, with an array of timestamped values per device:
-// "pump":[{"ts":…,"values":{…}}].
+// OfGateway reports whether the field has the ThingsBoard gateway format, with an array of timestamped values per
+// device, such as "pump":[{"ts":…,"values":{…}}].
 func (f *Field) OfGateway() bool {
 	return len(f.Children) > 1 && !slices.ContainsFunc(f.Children, func(k *Field) bool {
 		item := MergeFields(k.Key, k.Arrays, nil)
@@ -202,7 +207,7 @@ func (f *Field) OfGateway() bool {
 	})
 }
 
-// ByTime reports fields keyed by timestamp, whose keys change with every message.
+// ByTime reports whether the children are keyed by timestamp, so that their keys change with every message.
 func (f *Field) ByTime() bool {
 	return len(f.Children) > 0 && !slices.ContainsFunc(f.Children, func(k *Field) bool { return !k.hasTimeKey() })
 }
@@ -211,11 +216,12 @@ func (f *Field) hasTimeKey() bool {
 	return vocab.FullTime.MatchString(f.Key) && (NotNumber(f.Key) || vocab.UnixTime.MatchString(f.Key))
 }
 
-// InUnits reports keys that end in different units: F1_A, F1_kV. They are not devices, whatever their prefix.
+// InUnits reports whether the children have different units, in their values or at the end of their keys, as F1_A and
+// F1_kV do. They are then not devices, whatever their prefix.
 func (f *Field) InUnits() bool {
 	units := map[string]bool{}
 	for _, k := range f.Children {
-		if k.PairName() == "unit" { // [2.5,"kW"]
+		if k.PairName() == "unit" { // such as [2.5,"kW"]
 			units[k.Arrays[0].Members[1].Text] = true
 		}
 	}
@@ -233,7 +239,7 @@ func (f *Field) InUnits() bool {
 	return len(units) > 1
 }
 
-// InSizes reports numeric fields, such as B12101 and B13003, whose values differ greatly in magnitude.
+// InSizes reports whether numeric children, such as B12101 and B13003, have values that differ greatly in magnitude.
 // Scalars keyed by an address are ignored, because those keys are devices.
 func (f *Field) InSizes() bool {
 	type number struct {
@@ -255,6 +261,7 @@ func (f *Field) InSizes() bool {
 	})
 }
 
+// Members returns the set of the children's keys.
 func (f *Field) Members() map[string]bool {
 	out := map[string]bool{}
 	for _, k := range f.Children {
@@ -263,7 +270,8 @@ func (f *Field) Members() map[string]bool {
 	return out
 }
 
-// Described reports a value with its unit, quality or time: a measurement, whatever its name is.
+// Described reports whether the field is a value with its unit, quality or time. It is then a measurement, whatever its
+// name is.
 func (f *Field) Described() bool {
 	for _, o := range f.Objects {
 		if v := SingleValue(o.Value); v == nil {
@@ -292,7 +300,7 @@ func (f *Field) PairName() string {
 	return ""
 }
 
-// Mixed reports an object with both nested and scalar fields.
+// Mixed reports whether the field is an object with both nested and scalar fields.
 func (f *Field) Mixed() bool {
 	groups := 0
 	for _, k := range f.Children {
@@ -308,7 +316,8 @@ func (f *Field) Varied() bool {
 	return len(f.Objects) > 2 && slices.ContainsFunc(f.Children, func(k *Field) bool { return k.Count*2 < len(f.Objects) })
 }
 
-// CalledLike reports two objects keyed by addresses of equal length. Their fields may differ if one is offline.
+// CalledLike reports whether f and o are objects keyed by addresses of equal length. Their fields may differ if one
+// device is offline.
 func (f *Field) CalledLike(o *Field) bool {
 	addressed := func(k *Field) bool { return len(k.Objects) > 0 && vocab.IsHardID(k.Key) }
 	return len(f.Key) == len(o.Key) && addressed(f) && addressed(o)
@@ -346,7 +355,7 @@ func PathStep(key string) string {
 	return "['" + key + "']"
 }
 
-// LacksZeros reports small counts that seem to be omitted when they are 0.
+// LacksZeros reports whether the children are small counts that seem to be omitted when they are 0.
 func (f *Field) LacksZeros() bool {
 	if !vocab.CountsTerm.MatchString(vocab.Snake(f.Key)) || f.oneChildPerObject() {
 		return false

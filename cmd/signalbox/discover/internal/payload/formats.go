@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	minCoordinateLength = 8 // characters from which a number is a coordinate under any key
+	minCoordinateLength = 8 // a number with this many characters is a coordinate under any key
 	maxNameWords        = 3 // more words before the first pair make a sentence
 )
 
@@ -38,7 +38,7 @@ func SplitNumberLists(v *decode.Value) {
 	}
 }
 
-// isNumberList reports a string of numbers that are few enough for a column each. More would need rows.
+// isNumberList reports whether text is a string of numbers that are few enough for a column each. More would need rows.
 func isNumberList(text string) bool {
 	if !vocab.SeveralValues.MatchString(text) || vocab.TwoDegrees.MatchString(text) || vocab.Grouped.MatchString(text) {
 		return false
@@ -50,7 +50,8 @@ func isPosition(key, latitude, longitude string) bool {
 	return vocab.PlaceName.MatchString(key) || min(len(latitude), len(longitude)) >= minCoordinateLength
 }
 
-// AreSpoken reports space-separated key-value pairs, as opposed to a sentence that contains a colon.
+// AreSpoken reports whether docs is one line of space-separated key-value pairs, as opposed to a sentence that contains
+// a colon.
 func AreSpoken(docs []decode.Value) bool {
 	if len(docs) != 1 {
 		return false
@@ -73,4 +74,5 @@ func AreSpoken(docs []decode.Value) bool {
 	return len(fields) > 1 || (len(fields[0].Key) > 1 && vocab.IsKnownWord(fields[0].Key))
 }
 
-const MaxPositions = 32 // elements of an array that get columns of their own
+// MaxPositions is the largest number of array elements that get columns of their own.
+const MaxPositions = 32

@@ -14,7 +14,7 @@ import (
 func KeysOf(v *decode.Value, path string, out map[string]bool) {
 	if v.Kind < decode.Array {
 		if !vocab.TimeNames.MatchString(vocab.Snake(v.Key)) ||
-			(strings.EqualFold(v.Key, "t") && len(v.Text) < len("100000")) { // a temperature
+			(strings.EqualFold(v.Key, "t") && len(v.Text) < len("100000")) { // a short t is a temperature, not a time
 			out[path] = true
 		}
 		return
@@ -23,7 +23,7 @@ func KeysOf(v *decode.Value, path string, out map[string]bool) {
 	for i := range v.Members {
 		m := &v.Members[i]
 		name := m.Key
-		onlyKey := path == "" && len(v.Members) == 1 // may be the message type
+		onlyKey := path == "" && len(v.Members) == 1 // this key may be the message type
 		if v.Kind == decode.Array || vocab.IsID(name) || onlyKey {
 			name = "+"
 		}
@@ -39,7 +39,7 @@ func KeysOf(v *decode.Value, path string, out map[string]bool) {
 // SingleValue returns the only value of a message, which the topic names, or nil.
 func SingleValue(doc *decode.Value) *decode.Value { return cmp.Or(BareValue(doc), valueWithUnit(doc)) }
 
-// BareValue returns a value that is accompanied only by metadata, or nil. It may be wrapped in an array:
+// BareValue returns a value that is accompanied only by metadata, or nil. It may be wrapped in an array, as in
 // {"power":[{"value":5}]}.
 func BareValue(doc *decode.Value) (v *decode.Value) {
 	if doc.Kind < decode.Array {
@@ -68,7 +68,7 @@ func BareValue(doc *decode.Value) (v *decode.Value) {
 	return v
 }
 
-// OnlyField reports a message with one number under any key, and an optional timestamp.
+// OnlyField reports whether doc is a message with one number under any key, and an optional timestamp.
 func OnlyField(doc *decode.Value) bool {
 	rest := slices.DeleteFunc(slices.Clone(doc.Members), func(m decode.Value) bool {
 		return m.Kind < decode.Array && vocab.TimeNames.MatchString(vocab.Snake(m.Key))
@@ -84,7 +84,7 @@ func valueWithUnit(doc *decode.Value) (v *decode.Value) {
 		m := &doc.Members[i]
 		switch _, number := decode.Number(m.Text); {
 		case m.Kind == decode.Text && !number:
-			// the message names the measurement, so the topic does not
+			// Here the message names the measurement, so the topic does not.
 			if vocab.IsKnownWord(m.Text) && !vocab.IsUnitText(m.Text) && !vocab.ValueAttribute.MatchString(m.Key) {
 				return nil
 			}
@@ -103,16 +103,17 @@ func valueWithUnit(doc *decode.Value) (v *decode.Value) {
 	return v
 }
 
-// isMetadata reports an object of strings, such as the device, its type and its gateway.
+// isMetadata reports whether v is an object of strings, such as the device, its type and its gateway.
 func isMetadata(v *decode.Value) bool {
 	return !slices.ContainsFunc(v.Members, func(m decode.Value) bool { return m.Kind != decode.Text })
 }
 
-// OtherSize reports whether the fields x and y each stay in a narrow range, at very different magnitudes.
+// OtherSize reports whether the fields x and y, whose statistics are p and q, each stay in a narrow range, at very
+// different magnitudes.
 func OtherSize(x, y string, p, q *Stats) bool {
 	const (
-		maxSpread = 5  // ratio within one field
-		minGap    = 50 // ratio between the fields
+		maxSpread = 5  // the largest ratio within one field
+		minGap    = 50 // the smallest ratio between the fields
 	)
 
 	if p.Min > q.Min {

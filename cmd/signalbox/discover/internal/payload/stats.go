@@ -15,63 +15,68 @@ import (
 
 // Stats summarizes the scalar values of one field.
 type Stats struct {
-	Count, Nulls                      int
-	Numbers, Quoted, Localized, Units int // numbers: plain, quoted, localized (1.250,5), with a unit
-	Bools, onOffWords, Words, Unknown int // true; on and off; other strings; n/a and the like
-	Failures                          int // Words that report a failed measurement
-	Integers, beyondFloat64           bool
-	ZeroFraction                      bool               // none has a fraction, but some are written as 215.0
-	LooksLikeID                       bool               // some have leading zeros, or are too long for a measurement
-	Blanks                            bool               // some have surrounding spaces, which Distinct omits
-	Repeats                           bool               // some value occurred twice
-	CommaAmbiguous                    bool               // 21,5 may be two values
-	CommaCertain                      bool               // 1.234,5 can be one number only
-	Unit, Decimal                     string             // of Units and Localized
-	Multiples                         map[string]float64 // other units seen, with their factor to Unit
-	Min, Max                          float64            // excluding Sentinel
-	Sentinel                          float64            // the number that means "no value", 0 if none
-	SentinelCounts                    map[float64]int
-	Distinct                          []string
-	Times                             []TimedValue // the first MaxMoments values
+	Count, Nulls int
+	// These count the numbers by notation: plain, quoted, localized (1.250,5), and with a unit.
+	Numbers, Quoted, Localized, Units int
+	// These count booleans, words such as on and off, other strings, and placeholders such as n/a.
+	Bools, onOffWords, Words, Unknown int
+	// Failures counts the Words that report a failed measurement.
+	Failures int
+	// Integers means that all numbers are written as integers, and beyondFloat64 that some are too large for a float64
+	// to hold exactly.
+	Integers, beyondFloat64 bool
+	ZeroFraction            bool               // no number has a fraction, but some are written as 215.0
+	LooksLikeID             bool               // some numbers have leading zeros, or are too long for a measurement
+	Blanks                  bool               // some values have surrounding spaces, which Distinct omits
+	Repeats                 bool               // some value occurred twice
+	CommaAmbiguous          bool               // a value such as 21,5 may be two values
+	CommaCertain            bool               // a value such as 1.234,5 can only be one number
+	Unit, Decimal           string             // the unit and the decimal mark of Units and Localized
+	Multiples               map[string]float64 // the other units seen, each with its factor to Unit
+	Min, Max                float64            // the range of the numbers, excluding Sentinel
+	Sentinel                float64            // the number that means "no value", or 0 if there is none
+	SentinelCounts          map[float64]int    // how often each of the KnownSentinels occurred
+	Distinct                []string           // the first MaxDistinct different values
+	Times                   []TimedValue       // the first MaxMoments values
 }
 
-// TimedValue is a string that may be a time, and when it was received.
+// TimedValue is a string that may be a time, together with its time of receipt.
 type TimedValue struct {
 	Text     string
 	Received time.Time
 }
 
 const (
-	MaxDistinct = 200 // distinct values kept per field
-	MaxMoments  = 50  // values kept with their time of receipt
+	MaxDistinct = 200 // how many distinct values are kept per field
+	MaxMoments  = 50  // how many values are kept with their time of receipt
 )
 
 const (
-	maxExactInteger   = 1 << 53 // in a float64
+	maxExactInteger   = 1 << 53 // a float64 holds all integers up to this one
 	maxQuantityDigits = 14      // a longer integer is a code
 	minIDDigits       = 10      // a quoted integer this long is an ID
-	longIDAbove       = 1e13    // an IMEI, for example
+	longIDAbove       = 1e13    // a larger number is an ID, such as an IMEI
 	unixSecondsDigits = 10
 	macColons         = 5
-	minUniqueValues   = 4 // fewer may differ by chance
+	minUniqueValues   = 4 // fewer values may differ by chance
 )
 
 const (
 	// A sentinel is outside the observed range by sentinelMargin plus sentinelSpans times the width of that range.
 	sentinelMargin, sentinelSpans = 50, 3
 	largeSentinel                 = 1e9      // above it, a sentinel's fraction is ignored
-	probeMin, probeMax            = -60, 125 // °C, the range of common temperature probes
+	probeMin, probeMax            = -60, 125 // the range of common temperature probes, in °C
 )
 
 var (
 	onOffWords     = []string{"on", "off", "yes", "no", "true", "false"}
 	KnownSentinels = []float64{-127, 999, 999.9, -999, -9999, -99999, -999.9, 9999, 9999.9999, 99999, 32767, -32768, 65535,
 		3276.7, -3276.8, 6553.5, 327.67, 327.6, -327.67, -327.68, -99.9, 655.35, 2147483647, 4294967295,
-		1.4e-45, 5e-324, 3.4028235e38, -3.4028235e38} // the least and the largest of their types
+		1.4e-45, 5e-324, 3.4028235e38, -3.4028235e38} // the smallest and the largest values of float types
 )
 
-// ParseQuantity parses a localized number or one with a unit: 21,5 or 1.250,5 °C. decimal is the decimal mark, if
-// the mapping must specify it.
+// ParseQuantity parses a localized number or one with a unit, such as 21,5 or 1.250,5 °C. decimal is the decimal mark,
+// if the mapping must specify it.
 func ParseQuantity(text string) (f float64, unit, decimal string, ok bool) {
 	var m []string
 	for _, form := range []vocab.Pattern{vocab.NumberWithUnit, vocab.UnitWord, vocab.LetterUnit} {
@@ -84,7 +89,7 @@ func ParseQuantity(text string) (f float64, unit, decimal string, ok bool) {
 		return 0, "", "", false
 	}
 
-	hasGroupMark := strings.ContainsAny(m[1], "'’\u00a0\u202f") // 12'345.6
+	hasGroupMark := strings.ContainsAny(m[1], "'’\u00a0\u202f") // as in 12'345.6
 	comma := strings.LastIndexByte(m[1], ',')
 	point := strings.LastIndexByte(m[1], '.')
 	if f, ok = decode.Number(m[1]); ok {
@@ -106,7 +111,8 @@ func ParseQuantity(text string) (f float64, unit, decimal string, ok bool) {
 	return f, m[2], decimal, ok
 }
 
-// isCode reports a string that splits into a number and a suffix but is an ID, a hexadecimal value or a timestamp.
+// isCode reports whether text, which splits into number and suffix, is really an ID, a hexadecimal value or a
+// timestamp.
 func isCode(text, number, suffix string) bool {
 	digits := strings.TrimLeft(number, "+-")
 	tooLong := len(digits) > maxQuantityDigits && strings.Count(digits, ".") != 1
@@ -121,7 +127,7 @@ func isCode(text, number, suffix string) bool {
 		return true
 	}
 
-	acronym := upper && len(suffix) > 2 && text == number+suffix // 256QAM
+	acronym := upper && len(suffix) > 2 && text == number+suffix // such as 256QAM
 	return acronym && !vocab.IsUnitText(suffix) && vocab.Digits.MatchString(number)
 }
 
@@ -239,13 +245,15 @@ func (s *Stats) addNumber(v decode.Value, text string, f float64) {
 	s.Max = max(s.Max, f)
 }
 
-// AreIntegral reports numbers without fractions, however they are written: a gateway may pass a register on as 215.0.
+// AreIntegral reports whether no number has a fraction, however it is written. A gateway may forward a register as
+// 215.0.
 func (s *Stats) AreIntegral() bool { return s.Integers || s.ZeroFraction }
 
-// Opposites reports two words of one state group, such as open and closed.
+// Opposites reports whether v and w belong to one state group, as open and closed do. With the same word twice, it
+// reports whether that word is a state.
 func Opposites(v, w string) bool {
 	x, y := vocab.LastPart(v), vocab.LastPart(w)
-	if x != v && x != y && strings.TrimSuffix(v, x) == strings.TrimSuffix(w, y) { // lock.open and lock.closed
+	if x != v && x != y && strings.TrimSuffix(v, x) == strings.TrimSuffix(w, y) { // such as lock.open and lock.closed
 		v = x
 		w = y
 	}
@@ -254,7 +262,7 @@ func Opposites(v, w string) bool {
 	})
 }
 
-// AreStates reports mutually exclusive state words.
+// AreStates reports whether the values include mutually exclusive state words.
 func (s *Stats) AreStates() bool {
 	return len(s.Distinct) > 1 && slices.ContainsFunc(s.Distinct[1:], func(v string) bool {
 		return Opposites(s.Distinct[0], v)
@@ -277,9 +285,9 @@ func (s *Stats) ResolveSentinel() {
 	for f := range s.SentinelCounts {
 		span := s.Max - s.Min
 		isOutlier := f < s.Min-sentinelMargin-sentinelSpans*span || f > s.Max+sentinelMargin+sentinelSpans*span
-		if s.Min > s.Max { // there are no others
+		if s.Min > s.Max { // there are no other values
 			isOutlier = f < 0 || f == 327.67 || f == 327.6
-		} else if f < Coldest && likeProbe { // even if freezers and ovens make the span wide
+		} else if f < Coldest && likeProbe { // even if freezers and ovens together make the span wide
 			isOutlier = true
 		}
 		if isOutlier && (s.Sentinel == 0 || f < s.Sentinel) {
@@ -295,7 +303,7 @@ func (s *Stats) ResolveSentinel() {
 	}
 }
 
-// ColumnType chooses a type that also fits future values: a field with only integers so far may get decimals.
+// ColumnType chooses a type that also fits future values, since a field with only integers so far may get decimals.
 func (s *Stats) ColumnType(name string) string {
 	allUnknown := s.nonNull() == s.Unknown
 	switch {
@@ -325,7 +333,8 @@ func (s *Stats) nonNull() int { return s.Count - s.Nulls }
 // unitless counts the numbers without a unit.
 func (s *Stats) unitless() int { return s.Numbers + s.Quoted + s.Localized }
 
-// areLabels reports values that look like numbers or booleans, under a name that suggests other strings will follow.
+// areLabels reports whether the values look like numbers or booleans, but the name suggests that other strings will
+// follow.
 func (s *Stats) areLabels(name string) bool {
 	alarm := s.Unknown > 0 && vocab.AlarmTerm.MatchString(name)
 	label := s.Quoted == s.nonNull() && s.Integers && vocab.IsLabel.MatchString(name)
@@ -334,7 +343,7 @@ func (s *Stats) areLabels(name string) bool {
 	return alarm || label || mode
 }
 
-// areBooleans reports booleans or on/off words, possibly mixed with 0 and 1.
+// areBooleans reports whether the values are booleans or on/off words, possibly mixed with 0 and 1.
 func (s *Stats) areBooleans() bool {
 	flags := s.Bools + s.onOffWords
 	if flags == 0 || flags+s.Unknown+s.unitless() != s.nonNull() {
@@ -345,13 +354,13 @@ func (s *Stats) areBooleans() bool {
 	return (s.unitless() == 0 || bits) && !thirdState
 }
 
-// mayBeHexCode reports a constant such as 2F, unless the name suggests a measurement.
+// mayBeHexCode reports whether the value is a constant such as 2F, unless the name suggests a measurement.
 func (s *Stats) mayBeHexCode(name string) bool {
 	hexByte := s.Units > 0 && len(s.Distinct) == 1 && vocab.HexByte.MatchString(s.Distinct[0])
 	return hexByte && (!vocab.IsKnownWord(vocab.LastPart(name)) || vocab.Diagnostic.MatchString(name))
 }
 
-// areQuantities reports numbers with a unit, as opposed to IDs and labels such as 12A.
+// areQuantities reports whether the values are numbers with a unit, as opposed to IDs and labels such as 12A.
 func (s *Stats) areQuantities(name string) bool {
 	if s.Units == 0 || s.Units+s.Unknown+s.Quoted+s.Localized != s.nonNull() {
 		return false
@@ -360,7 +369,7 @@ func (s *Stats) areQuantities(name string) bool {
 	return !s.LooksLikeID && !vocab.IDWord.MatchString(name) && !label
 }
 
-// areNumbers reports values that a numeric column holds without loss.
+// areNumbers reports whether a numeric column holds the values without loss.
 func (s *Stats) areNumbers(name string) bool {
 	if s.unitless() == 0 || s.unitless()+s.Unknown < s.nonNull() || s.LooksLikeID {
 		return false
@@ -373,7 +382,8 @@ func (s *Stats) areNumbers(name string) bool {
 	return !rawDigits || vocab.HasMeasurement(name)
 }
 
-// Padded reports numbers that look like IDs but may be measurements: 0045, or a ten-digit counter.
+// Padded reports whether the values are numbers that look like IDs but may be measurements, such as 0045 or a ten-digit
+// counter.
 func (s *Stats) Padded() bool {
 	return s.LooksLikeID && s.Quoted == s.nonNull()-s.Unknown && s.Max < maxExactInteger
 }
@@ -383,7 +393,7 @@ func (s *Stats) AreIDs() bool {
 	return !slices.ContainsFunc(s.Distinct, func(v string) bool { return !vocab.IsID(v) })
 }
 
-// AreUnits reports strings that are units: W, L/min.
+// AreUnits reports whether every value is a unit, such as W or L/min.
 func (s *Stats) AreUnits() bool {
 	return s.Words > 0 && !slices.ContainsFunc(s.Distinct, func(v string) bool { return !vocab.IsUnitText(v) })
 }
@@ -396,7 +406,7 @@ func (s *Stats) AreTimes() bool {
 	})
 }
 
-// BeginsWithTime reports IDs that start with a recent Unix time. They identify events, not devices.
+// BeginsWithTime reports whether the values start with a recent Unix time. Such IDs identify events, not devices.
 func (s *Stats) BeginsWithTime() bool {
 	return len(s.Times) > 0 && !slices.ContainsFunc(s.Times, func(m TimedValue) bool {
 		seconds, err := strconv.ParseInt(m.Text[:min(unixSecondsDigits, len(m.Text))], 10, 64)
@@ -404,7 +414,7 @@ func (s *Stats) BeginsWithTime() bool {
 	})
 }
 
-// ArePerMessage reports values that are generated per message: timestamps and UUIDs.
+// ArePerMessage reports whether the values are generated per message, as timestamps and UUIDs are.
 func (s *Stats) ArePerMessage() bool {
 	return !slices.ContainsFunc(s.Distinct, func(v string) bool {
 		isTime := vocab.UnixTime.MatchString(v) || (vocab.DateLike.MatchString(v) && strings.Count(v, ":") != macColons)
@@ -412,7 +422,7 @@ func (s *Stats) ArePerMessage() bool {
 	})
 }
 
-// First is the first value, "" if there is none.
+// First returns the first value, or "" if there is none.
 func (s *Stats) First() string {
 	if len(s.Distinct) == 0 {
 		return ""
@@ -420,14 +430,15 @@ func (s *Stats) First() string {
 	return s.Distinct[0]
 }
 
-// Examples are the first three values.
+// Examples formats the first three distinct values for a message.
 func (s *Stats) Examples() string {
 	return prose.Join(s.Distinct[:min(3, len(s.Distinct))], func(v string) string {
 		return prose.Name(prose.Clean(v, 40))
 	})
 }
 
-// Mixed reports numbers that need a STRING column, because they may be pairs or are mixed with words.
+// Mixed reports whether the values include numbers that need a STRING column, because they may be pairs or are mixed
+// with words.
 func (s *Stats) Mixed() bool {
 	if s.Words > 0 && !slices.ContainsFunc(s.Distinct, func(v string) bool { return !vocab.Hexadecimal.MatchString(v) }) {
 		return false
@@ -439,7 +450,7 @@ func (s *Stats) Mixed() bool {
 	return (s.Numbers > 0 || quotedNumbers) && s.Others()
 }
 
-// InUnitOrWords reports numbers in one unit, and words between them: 40%, full.
+// InUnitOrWords reports whether the values mix numbers in one unit with words, as in "40%" and "full".
 func (s *Stats) InUnitOrWords() bool {
 	return s.Units > 1 && s.Words > 0 && !slices.ContainsFunc(s.Distinct, func(v string) bool {
 		_, unit, _, _ := ParseQuantity(v)
@@ -450,7 +461,7 @@ func (s *Stats) InUnitOrWords() bool {
 // Others reports whether any value is not a numeric measurement.
 func (s *Stats) Others() bool { return s.Words+s.onOffWords+s.Bools > 0 || s.LooksLikeID }
 
-// FollowReceipt reports timestamps at a small, nearly constant offset from the time of receipt.
+// FollowReceipt reports whether the values are timestamps at a small, nearly constant offset from the time of receipt.
 func (s *Stats) FollowReceipt() bool {
 	var ages []time.Duration
 	for _, m := range s.Times {
@@ -476,10 +487,12 @@ func (s *Stats) AreRecent() bool {
 	})
 }
 
+// InUTC parses timestamps, and assumes UTC for those without a zone.
 var InUTC, _ = decode.NewClock(decode.Time{Zone: "UTC"})
 
+// MaxAhead and MaxBehind limit how far a plausible timestamp is from its time of receipt.
 const (
-	MaxAhead  = 4 * time.Minute // beyond it the time of receipt is better
+	MaxAhead  = 4 * time.Minute // beyond this, the time of receipt is the better event time
 	MaxBehind = 25 * time.Hour
 )
 
@@ -503,7 +516,7 @@ func (s *Stats) ParseInUnit(text, decimal string) (float64, bool) {
 	return f * factor, ok
 }
 
-// HasDecimals reports numbers that always have a decimal comma, with more than one decimal if they approach a
+// HasDecimals reports whether the numbers always have a decimal comma, with more than one decimal if they approach a
 // thousand. A later 1.452 then means that the sender has switched to a decimal point.
 func (s *Stats) HasDecimals() bool {
 	const groupDigits, nearThousand = 3, 100
@@ -521,7 +534,7 @@ func (s *Stats) Richest() string {
 	return slices.MaxFunc(s.Distinct, func(x, y string) int { return len(vocab.DigitsOf(x)) - len(vocab.DigitsOf(y)) })
 }
 
-// AreShown reports whether most values are measurements formatted for display: 35.2°C.
+// AreShown reports whether most values are measurements formatted for display, such as 35.2°C.
 func (s *Stats) AreShown() bool {
 	n := 0
 	for _, text := range s.Distinct {
@@ -532,12 +545,13 @@ func (s *Stats) AreShown() bool {
 	return n*2 > len(s.Distinct)
 }
 
-// LongNumbers reports digits in quotes that are too many for a reading: an IMEI.
+// LongNumbers reports whether the values are quoted numbers that are too long for a reading, such as an IMEI.
 func (s *Stats) LongNumbers() bool { return s.LooksLikeID && s.Min > longIDAbove }
 
 // Magnitude returns the largest absolute value.
 func (s *Stats) Magnitude() float64 { return math.Abs(s.Farthest()) }
 
+// Farthest returns whichever of Min and Max is farther from zero.
 func (s *Stats) Farthest() float64 {
 	if -s.Min > s.Max {
 		return s.Min
@@ -545,10 +559,11 @@ func (s *Stats) Farthest() float64 {
 	return s.Max
 }
 
-// NeverRepeat reports values that are unique per message, such as a sequence number or UUID.
+// NeverRepeat reports whether the field has values that are unique per message, such as a sequence number or UUID.
 func (s *Stats) NeverRepeat() bool { return s.nonNull() >= minUniqueValues && !s.Repeats }
 
-// Sentences reports mostly unique strings that contain a decimal number among other words or numbers.
+// Sentences reports whether the values are mostly unique strings that contain a decimal number among other words or
+// numbers.
 func (s *Stats) Sentences() bool {
 	mostlyUnique := len(s.Distinct)*2 > min(s.Count, MaxDistinct) && len(s.Distinct) >= minUniqueValues
 	isDecimal := func(p vocab.Piece) bool { return p.Number && strings.Contains(p.Text, ".") }

@@ -10,7 +10,8 @@ import (
 // The pattern of a custom timestamp is inferred by keeping its punctuation and words, and trying its numbers in each
 // common order.
 
-const maxTimeParts = 30 // numbers, words and separators
+// maxTimeParts limits the numbers, words and separators of a timestamp.
+const maxTimeParts = 30
 
 // timeOrders lists orders of year, month, day, hour, minute and second, most common first. Seconds are optional.
 var timeOrders = []string{"yMdHms", "dMyHms", "MdyHms", "HmsyMd", "HmsdMy", "HmsMdy", "MdHmsy"}
@@ -74,7 +75,7 @@ func patternFor(parts []string, fields, year string) string {
 			letter := strings.Replace(fields[:1], "H", hour, 1)
 			letters := letter + letter
 			size := 2
-			// 12 now may be 1 next month
+			// A two-digit month, day or 12-hour value may have one digit later: 12 now may be 1 next month.
 			mayShrink := len(part) == 2 && strings.Contains("Mdh", letter) && !strings.HasSuffix(b.String(), "_")
 			switch {
 			case letter == "y":

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Some words come in families: supply and return, relative and absolute. One of them may be in the name of a room.
-// Names that differ by the words of one family are aspects of one device.
+// Some words come in families, such as supply and return, or relative and absolute. A single one of them may be part of
+// the name of a room. Names that differ by the words of one family are aspects of one device.
 
-// AreAspects reports whether at least half of the names differ by words of one family. within means that the names
-// are nested in a device.
+// AreAspects reports whether at least half of the names differ by words of one family. nested means that the names are
+// nested in a device, so that words for its parts count too.
 func AreAspects(names []string, nested bool) bool {
 	families := FamiliesOfValues()
 	if nested {
@@ -23,7 +23,7 @@ func AreAspects(names []string, nested bool) bool {
 	occurrences := map[string]int{}
 	for _, name := range names {
 		words := strings.Split(Snake(Unaccented(name)), "_")
-		if slices.ContainsFunc(words, IsThingOrPlace) && len(words) > 1 { // inlet_pump
+		if slices.ContainsFunc(words, IsThingOrPlace) && len(words) > 1 { // such as inlet_pump
 			words = nil
 		}
 		wordsOfName = append(wordsOfName, words)
@@ -47,6 +47,7 @@ func AreAspects(names []string, nested bool) bool {
 	})
 }
 
+// IsThingOrPlace reports whether word names a kind of device, a machine or an area.
 func IsThingOrPlace(word string) bool {
 	if word == "line" {
 		return false

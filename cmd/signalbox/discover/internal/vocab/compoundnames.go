@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Industrial gateways combine device and measurement in one name: Well1:Level. Names that share one structure are
-// split. Otherwise each name gets a row, with a column for its device.
+// Industrial gateways combine the device and the measurement in one name, such as Well1:Level. Names that share one
+// structure are split. Otherwise each name gets a row, with a column for its device.
 
 // CutNames returns the part() patterns that extract the device and the measurement from each name, or "" if there are
 // none. Most devices must have the same measurements.
@@ -55,26 +55,28 @@ func areDevices(names []string) bool {
 	})
 }
 
-// onlyHeadsNumbered reports heads such as Well1 and Well2 that are not areas, with no ID among the tails.
+// onlyHeadsNumbered reports whether the heads are numbered like Well1 and Well2 and are not areas, and no tail is an
+// ID.
 func onlyHeadsNumbered(heads, tails []string) bool {
 	return SameStem(heads[0], heads[1]) && !AreaName.MatchString(CommonStart(heads)) && !slices.ContainsFunc(tails, IsID)
 }
 
-// IsMachine reports a numbered thing whose name is also that of a measurement: Press1, Battery2.
+// IsMachine reports whether name is a machine with a number, even one whose name is also that of a measurement, such as
+// Press1 or Battery2.
 func IsMachine(name string) bool {
 	stem := strings.TrimRight(Snake(name), "0123456789_")
 	return DigitsOf(name) != "" && (MachineWord.MatchString(stem) || QuantityOrThing.MatchString(stem))
 }
 
 const (
-	maxDeviceWords   = 3   // of a device name within a longer name
-	minSharedContext = 0.5 // similarity of the names in which two interchangeable words occur
+	maxDeviceWords   = 3   // the most words that a device name has within a longer name
+	minSharedContext = 0.5 // how similar the names must be in which two interchangeable words occur
 )
 
-// InterchangeableWords returns the words that replace each other in the most names, and the number of those names:
-// north and south in plant_north_power and plant_south_power.
+// InterchangeableWords returns the words that replace each other in the most names, and the number of those names. In
+// plant_north_power and plant_south_power, these words are north and south.
 func InterchangeableWords(names []string) (words []string, covered int) {
-	contexts := map[string]map[string]bool{} // the rest of each name, by word
+	contexts := map[string]map[string]bool{} // by word: each name that has it, with * in its place
 	for _, name := range names {
 		parts := strings.Split(name, "_")
 		for from := range parts {
@@ -110,7 +112,7 @@ func InterchangeableWords(names []string) (words []string, covered int) {
 	return words, covered
 }
 
-// cannotNameDevice reports an index, or a word for a part or a value.
+// cannotNameDevice reports whether w is an index, or a word for a part or a value.
 func cannotNameDevice(w string) bool {
 	last := LastPart(w)
 	isIndex := Digits.MatchString(w) || frequencyBand.MatchString(w) || len(w) == 1
@@ -135,7 +137,7 @@ func Similarity[K comparable](a, b map[K]bool) (share float64, common int) {
 	return float64(common) / float64(max(1, len(a)+len(b)-common)), common
 }
 
-// SameStem reports names that differ in the number at their end only.
+// SameStem reports whether x and y both end in a number and are otherwise equal.
 func SameStem(x, y string) bool {
 	stem := strings.TrimRight(x, "0123456789")
 	bothNumbered := stem != x && stem != y

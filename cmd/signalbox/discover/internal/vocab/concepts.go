@@ -1,6 +1,6 @@
 package vocab
 
-// The concepts of vocabulary.yaml, which describes them.
+// These variables are the concepts of vocabulary.yaml, which describes each of them.
 var (
 	AboutAlarm        = concept("about_alarm")
 	AboveZero         = concept("above_zero")

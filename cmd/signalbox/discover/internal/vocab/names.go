@@ -18,13 +18,13 @@ func NamesQuantity(name string) bool {
 	return slices.ContainsFunc(strings.Split(Snake(name), "_"), QuantityWord.MatchString)
 }
 
-// IsWrapper reports a name that does not describe its content.
+// IsWrapper reports whether name is too generic to describe its content.
 func IsWrapper(name string) bool {
 	name = trimGenericSuffix(name)
 	return len(name) < 2 || matchesAny(name, MessageTerm, DataTerm, WrapperName, NeutralLevel, GenericValue)
 }
 
-// trimGenericSuffix removes a generic last word: batteryState becomes battery.
+// trimGenericSuffix removes a generic last word, so batteryState becomes battery.
 func trimGenericSuffix(name string) string {
 	own := Snake(name)
 	if last := LastPart(own); last != own && DataTerm.MatchString(last) {
@@ -48,7 +48,8 @@ func QuantityAt(path []string) int {
 	return -1
 }
 
-// Shortened drops wrappers from a path, and names that the next one repeats: power.value.power_l1 becomes power_l1.
+// Shortened drops wrappers from a path, and names that the next one repeats. For example, power.value.power_l1 becomes
+// power_l1.
 func Shortened(names []string) (out []string) {
 	last := len(names) - 1
 	for i, name := range names[:last] {
@@ -58,7 +59,7 @@ func Shortened(names []string) (out []string) {
 		case repeated:
 		case !IsWrapper(name):
 			out = append(out, trimGenericSuffix(name))
-		case i == 0, len(name) < 2, MessageTerm.MatchString(name): // may be the only difference between two paths
+		case i == 0, len(name) < 2, MessageTerm.MatchString(name): // it may be the only difference between two paths
 			out = append(out, name)
 		}
 	}
@@ -70,22 +71,25 @@ func Qualified(levels []string) bool {
 	return !slices.ContainsFunc(levels, func(l string) bool { return !Qualifier.MatchString(Snake(l)) })
 }
 
-// OwnWords drops the words before the quantity: channel_1_temp_max becomes temp_max.
+// OwnWords drops the words before the quantity, so channel_1_temp_max becomes temp_max.
 func OwnWords(name string) string {
 	parts := strings.Split(name, "_")
 	return strings.Join(parts[max(0, slices.IndexFunc(parts, QuantityWord.MatchString)):], "_")
 }
 
 var (
-	Plural  = Compile(`^[A-Za-z]{3,}[^su]s$`)
+	// Plural matches a word that looks like an English plural.
+	Plural = Compile(`^[A-Za-z]{3,}[^su]s$`)
+	// Letters matches a word of at least three letters.
 	Letters = Compile(`^\pL{3,}$`)
-	Digits  = Compile(`^\d{1,3}$`)
+	// Digits matches a number of up to three digits.
+	Digits = Compile(`^\d{1,3}$`)
 )
 
 // Code matches names such as R01, 40004 and 1.3.6.1.4, which identify registers and points more often than devices.
 var Code = Compile(`^(\pL{1,3}[-_]?\d{1,6}|[34]\d{4}|\d+(\.\d+){3,})$`)
 
-// Singular returns the singular of an English noun: buses becomes bus.
+// Singular returns the singular of an English noun, such as bus for buses.
 func Singular(name string) string {
 	if stem, ok := strings.CutSuffix(name, "ies"); ok && len(stem) > 2 {
 		return stem + "y"
@@ -112,7 +116,7 @@ func CommonStart(names []string) string {
 	return strings.TrimRight(start, "0123456789")
 }
 
-// NeedsHolder reports a name that is ambiguous without its parent: l1 in voltage, level in battery.
+// NeedsHolder reports whether name is ambiguous without its parent, as l1 is without voltage, or level without battery.
 func NeedsHolder(parent, name string) bool {
 	switch own := Snake(name); {
 	case IsUnit(name), slices.Contains(GenericNames(), own), GenericValue.MatchString(name):
@@ -129,7 +133,7 @@ func NeedsHolder(parent, name string) bool {
 	return CoreQuantity.MatchString(parent) && (!HasMeasurement(name) || Snake(name) == "current")
 }
 
-// SaysWhose reports whether the topic level outer is the subject of a measurement: coolant/temp.
+// SaysWhose reports whether the topic level parent is the subject of the measurement name, as in coolant/temp.
 func SaysWhose(parent, name string) bool {
 	if !matchesAny(name, CoreQuantity, GenericProperty) || !Letters.MatchString(parent) {
 		return false
@@ -137,14 +141,16 @@ func SaysWhose(parent, name string) bool {
 	return !IsKnownWord(parent) && !matchesAny(parent, VagueLevel, WrapperName, Collection, Plural)
 }
 
-// IsUnit reports a name that is only a unit: cm in level/cm.
+// IsUnit reports whether name is only a unit, such as cm in level/cm.
 func IsUnit(name string) bool {
 	return (len(name) > 1 && IsUnitText(name)) || UnitInWords.MatchString(name)
 }
 
-// Directed matches names with a sign: A+, Q- L1.
+// Directed matches names with a sign, such as A+ or Q- L1.
 var Directed = Compile(`([\pL\d])(\+|-(?:$|[_ ]))`)
 
+// ColumnName joins the parts of a path into a column name that needs no quotes in SQL. It drops a generic last part,
+// such as value, unless the only other part is a wrapper.
 func ColumnName(parts []string) string {
 	if last := len(parts) - 1; last == 1 && GenericValue.MatchString(parts[last]) && WrapperName.MatchString(parts[0]) {
 		parts = parts[1:]
@@ -158,11 +164,12 @@ func ColumnName(parts []string) string {
 	return name
 }
 
-// unitSpelling keeps Snake from splitting kWh or pH, except where the letters belong to two words: tankWeight.
+// unitSpelling keeps Snake from splitting kWh or pH, except where the letters belong to two words, as in tankWeight.
 var unitSpelling = strings.NewReplacer("kWh", "Kwh", "kWa", "kWa", "kWe", "kWe", "kWi", "kWi", "kW", "Kw", "mpH", "mpH",
 	"pHe", "pHe", "pHi", "pHi", "pHo", "pHo", "pHu", "pHu", "pH", "Ph")
 
-// Snake makes a name that needs no quotes in SQL: oil_temp of "Oil Temp", battery_level of batteryLevel.
+// Snake converts a name to snake case, so that it needs no quotes in SQL. "Oil Temp" becomes oil_temp, and batteryLevel
+// becomes battery_level.
 func Snake(s string) string {
 	var b strings.Builder
 	runes := []rune(norm.NFD.String(unitSpelling.Replace(s)))
@@ -208,15 +215,15 @@ func Snake(s string) string {
 // maxNameBytes is the length of the longest generated name.
 const maxNameBytes = 60
 
-// UnitBehind matches a trailing unit in brackets: Power [kW].
+// UnitBehind matches a trailing unit in brackets, as in Power [kW].
 var UnitBehind = Compile(`[\[(][^\[\]()]{1,8}[\])]$`)
 
-// HasMeasurement reports a name that contains a measurement or a unit: temp_10cm, Relative Flow [%].
+// HasMeasurement reports whether name contains a measurement or a unit, as temp_10cm and Relative Flow [%] do.
 func HasMeasurement(name string) bool {
 	return UnitBehind.MatchString(name) || MeasureIn(name) != ""
 }
 
-// MeasureIn is the first word for a measurement in a name, "" if there is none.
+// MeasureIn returns the first word for a measurement in a name, or "" if there is none.
 func MeasureIn(name string) string {
 	for part := range strings.SplitSeq(Snake(name), "_") {
 		if len(part) > 3 && CoreQuantity.MatchString(part) {
@@ -226,11 +233,14 @@ func MeasureIn(name string) string {
 	return ""
 }
 
+// LastPart returns what follows the last separator in name, or the whole name if it has none.
 func LastPart(name string) string { return name[strings.LastIndexAny(name, "./:-_ ")+1:] }
 
-// WithExponent is a number in scientific notation. It needs a point or a sign, because 12E4 may be hexadecimal.
+// WithExponent is the regular expression for a number in scientific notation. It requires a point or a signed exponent,
+// because 12E4 may be hexadecimal.
 const WithExponent = `[+-]?(?:\d+\.\d+[eE][+-]?\d+|\d[eE][+-]\d\d?)`
 
+// NumberWithUnit matches a number with an optional known unit, and captures both.
 var NumberWithUnit = Compile(`^(` + WithExponent +
 	`|[+−-]? *\.?\d[\d., '’\x{a0}\x{202f}]*?)[ \x{a0}\x{202f}]*(\*?(?:°C|°F|℃|℉|°|C|F|K|%|‰|%RH|[mkM]?V|[mµu]?A|[mkMG]?W|[kM]?Wh|k?VAh?|k?varh?|k?VA[rR]h?|[kMG]?Hz|[hkM]?Pa|m?bar|psi|[cmk]?m|in|ft|m[23²³]|ft3|[mc]?[lL]|gal|` +
 	`ms|s|sec|min|h|d|ppm|ppb|[µu]g/m[3³]|lx|lux|klx|dBm?|dBA|rpm|km/h|kmh|m/s|mph|kn|knots|[mk]?g|t|lbs?|N|Nm|kN|[lL]/min|[lL]/h|m[3³]/h|mm/h|k?(?:Ω|ohm|Ohm)|[µu]S/cm|W/m[2²]|pcs|[kMGT]i?B|[KMGT]i|KiB|[kMG]bit/s|[kMG]bps|bytes|kWh/m[3³]|J|MJ|k?cal|VDC|VAC|€|EUR|\$|USD))?$`)

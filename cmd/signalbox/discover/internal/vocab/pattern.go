@@ -19,12 +19,13 @@ type matchCache struct {
 	matches map[string]bool
 }
 
-// Limits of the cache of one pattern.
+// These constants limit the cache of one pattern.
 const (
 	maxCachedLength = 64
 	maxCacheEntries = 1 << 14
 )
 
+// Compile returns the Pattern for a regular expression. An invalid expression panics on first use.
 func Compile(text string) Pattern {
 	return Pattern{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) }), &matchCache{}}
 }

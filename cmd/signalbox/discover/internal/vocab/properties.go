@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Devices are named after a place, a thing or a user. Values are named after a property, which comes last: fan_speed,
-// trunkOpen. One such name may still be a device; siblings with different properties are values of one device.
+// Devices are named after a place, a thing or a user. Values are named after a property, which comes last, as in
+// fan_speed or trunkOpen. A single such name may still be a device, but siblings with different properties are values
+// of one device.
 
 func wordsToSet(list string) map[string]bool {
 	out := map[string]bool{}
@@ -23,7 +24,7 @@ func PropertyOf(name string) string {
 	for i, word := range slices.Backward(list) {
 		stem := strings.TrimRight(word, "0123456789")
 		switch {
-		// a battery, a pump on duty or an input may be the device
+		// A battery, a pump on duty or an input may be the device itself.
 		case QuantityOrThing.MatchString(stem), stem == "duty", NumberedPart.MatchString(name):
 			return ""
 		case PropertyWords()[stem], PropertyWords()[strings.TrimSuffix(stem, "s")], QuantityWord.MatchString(word):
@@ -32,7 +33,7 @@ func PropertyOf(name string) string {
 			return PropertyEnd.FindStringSubmatch(stem)[0] + end
 		case WhichWords()[word]: // ac1 is a machine
 			end = stem + end
-		case stem == "": // only digits
+		case stem == "": // the word has only digits
 		case i == 0 || !isPropertySuffix(stem):
 			return ""
 		}
@@ -40,13 +41,13 @@ func PropertyOf(name string) string {
 	return end
 }
 
-// isPropertySuffix reports a word that may follow a property: "sensor" or a unit.
+// isPropertySuffix reports whether word may follow a property, as "sensor" and units do.
 func isPropertySuffix(word string) bool {
 	return word == "sensor" || (len(word) > 1 && IsUnitText(word))
 }
 
-// AreProperties reports whether most names have a property, and not all the same: bath_open and hall_open are two
-// windows.
+// AreProperties reports whether most names have a property, and not all the same one. With the same property, as in
+// bath_open and hall_open, they are two windows.
 func AreProperties(names []string) bool {
 	seen := map[string]bool{}
 	n := 0
@@ -59,6 +60,7 @@ func AreProperties(names []string) bool {
 	return len(seen) > 1 && n*2 > len(names)
 }
 
+// IsUnitText reports whether text is one of the units that NumberWithUnit knows.
 func IsUnitText(text string) bool {
 	m := NumberWithUnit.FindStringSubmatch("1 " + text)
 	return m != nil && m[2] != ""

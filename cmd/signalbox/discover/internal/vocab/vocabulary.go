@@ -35,6 +35,7 @@ var vocabulary = sync.OnceValue(func() (entries map[string]entry) {
 	return entries
 })
 
+// includeRef matches <name>, which includes the words of another entry.
 var includeRef = regexp.MustCompile(`<([a-z_]+)>`)
 
 func (e entry) expression() string {
@@ -53,17 +54,17 @@ func concept(name string) Pattern {
 	return Pattern{sync.OnceValue(compile), &matchCache{}}
 }
 
-// wordSet is a concept whose words are compared literally.
+// wordSet returns a concept as a set of words, which are compared literally.
 func wordSet(name string) func() map[string]bool {
 	return sync.OnceValue(func() map[string]bool { return wordsToSet(strings.Join(vocabulary()[name].Words, " ")) })
 }
 
-// wordList is like wordSet, for words that may be empty.
+// wordList is like wordSet, but returns a list, whose words may be empty.
 func wordList(name string) func() []string {
 	return sync.OnceValue(func() []string { return vocabulary()[name].Words })
 }
 
-// wordGroups is a concept whose items are groups of words, separated by blanks.
+// wordGroups returns a concept whose items are groups of words, separated by spaces.
 func wordGroups(name string) func() []map[string]bool {
 	return sync.OnceValue(func() (groups []map[string]bool) {
 		for _, group := range vocabulary()[name].Words {
