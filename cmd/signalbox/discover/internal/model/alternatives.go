@@ -14,14 +14,14 @@ import (
 // Guess is an uncertain choice, with the alternative that reverses it.
 type Guess struct {
 	Stream string
-	Made   string   // the choice; guesses of several streams are merged if this and their Names agree
+	Made   string   // the choice; guesses of several streams are merged if Made and Names agree
 	Unless string   // the condition under which it is wrong, naming the values concerned
 	Names  []string // the names concerned
-	Also   []Guess  // the same guess in other streams
+	Also   []Guess  // the same guess, as made for other streams
 
-	Devices Devices  // the alternative as a topic pattern
-	Pivot   []string // or as pivot columns
-	Key     []string // or, if both are empty, as the stream's key
+	Devices Devices  // the alternative, if it is a topic pattern
+	Pivot   []string // the alternative, if it is a list of pivot columns
+	Key     []string // the alternative key of the stream, if Devices and Pivot are empty
 
 	Unpivots bool // Key turns pivoted columns back into rows
 }
@@ -34,7 +34,7 @@ func (g Guess) String() string {
 	return fmt.Sprintf("%s. If %s, this option %s: %s", g.Text(), g.Unless, g.Effect(), FlagsOf(g.Overrides()))
 }
 
-// Effect says what the overrides of the guess do.
+// Effect describes what the overrides of the guess do.
 func (g Guess) Effect() string {
 	switch {
 	case path.Base(string(g.Devices)) == "+":
@@ -51,7 +51,7 @@ func (g Guess) Effect() string {
 	return KeyEffect(strings.Join(g.Key, ","))
 }
 
-// KeyEffect says what --key does with some comma-separated columns.
+// KeyEffect describes what --key does with a comma-separated list of columns.
 func KeyEffect(columns string) string {
 	if columns == "" || columns == NoColumns {
 		return "treats all messages as coming from one device"
@@ -59,7 +59,7 @@ func KeyEffect(columns string) string {
 	return "identifies each device by " + prose.Columns(strings.Split(columns, ","))
 }
 
-// Overrides reverse the guess in all its streams.
+// Overrides returns the overrides that reverse the guess in all its streams.
 func (g Guess) Overrides() (list []Override) {
 	for _, o := range g.reversedTogether() {
 		if !slices.Contains(list, o.Flag()) {
@@ -69,7 +69,7 @@ func (g Guess) Overrides() (list []Override) {
 	return list
 }
 
-// FlagsOf writes overrides as part of a command line.
+// FlagsOf formats overrides as part of a command line.
 func FlagsOf(list []Override) string {
 	flags := make([]string, len(list))
 	for i, o := range list {
@@ -78,8 +78,8 @@ func FlagsOf(list []Override) string {
 	return strings.Join(flags, " ")
 }
 
-// reversedTogether returns the guesses to reverse together. Topic patterns take precedence, because they apply to all streams of
-// their topics and rename them.
+// reversedTogether returns the guesses to reverse together. Topic patterns take precedence, because they apply to all
+// streams of their topics and rename them.
 func (g Guess) reversedTogether() []Guess {
 	list := append([]Guess{g}, g.Also...)
 	if slices.ContainsFunc(list, func(o Guess) bool { return o.Devices != "" }) {
@@ -88,7 +88,7 @@ func (g Guess) reversedTogether() []Guess {
 	return list
 }
 
-// Flag is the override that reverses the guess.
+// Flag returns the override that reverses the guess.
 func (g Guess) Flag() Override {
 	switch {
 	case g.Devices != "":

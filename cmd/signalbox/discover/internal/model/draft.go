@@ -17,41 +17,41 @@ import (
 // Candidate is a possible source of a column or of the event time.
 type Candidate struct {
 	From  string
-	Names []string // the keys of its path, its own last
+	Names []string // the keys of its path, ending with its own
 	Stats *payload.Stats
 	Owner *payload.Field // the object that it is a field of
-	Text  bool           // read with json(), whatever its type
-	Split bool           // a string whose pieces are sources, too
-	Outer bool           // in an object that encloses the row
-	Key   bool           // the name or number of a device
-	Unit  string         // as the device describes it
+	Text  bool           // it is read with json(), whatever its type
+	Split bool           // it is a string whose pieces are sources too
+	Outer bool           // it is in an object that encloses the row
+	Key   bool           // it is the name or number of a device
+	Unit  string         // the unit that the device announces
 
-	Divide, Plus float64           // as the device describes them
-	Codes        map[string]string // labels of its values
+	Divide, Plus float64           // the scale that the device announces
+	Codes        map[string]string // the labels of its values
 }
 
-// Draft is a mapping under construction: one kind of row in the messages of a group.
+// Draft is a mapping under construction. It reads one kind of row from the messages of a group.
 type Draft struct {
 	*Group
-	Rows       string
-	Suffix     []string
-	Parent     *Draft
-	Around     []*payload.Field // objects around a row
-	Everywhere bool             // each row of the parent has such rows
+	Rows       string           // the path of the rows, or "" if each message is one row
+	Suffix     []string         // the names that the rows add to the name of the stream
+	Parent     *Draft           // the draft of the rows that enclose these, or nil
+	Around     []*payload.Field // the objects that enclose a row, the outermost first
+	Everywhere bool             // every row of the parent has such rows
 	Passes     bool             // the set of rows changes between messages
 	Empties    bool             // a message may have no rows
 	Several    bool             // a message may have several rows
-	Others     []string         // other fields that are read the same way
-	Sources    []Candidate
-	All        []Candidate // including time fields
+	Others     []string         // the other fields that are read in the same way
+	Sources    []Candidate      // the candidates for columns
+	All        []Candidate      // the candidates before the time fields were removed
 
-	Name       string         // of its only device, if that is part of a topic level
-	Names      *payload.Stats // names of the other devices
+	Name       string         // the name of its only device, if that is part of a topic level
+	Names      *payload.Stats // the names of the other devices
 	Product    string         // the recognized product
 	Untimed    bool           // the product's timestamps are not event times
-	Fallback   bool           // an old mapping has its topic, and another format
+	Fallback   bool           // another mapping of its topic reads another format, and is tried first
 	Stream     string
-	Every      string // path of the interval between rows
+	Every      string // the path of the interval between rows
 	Time       decode.Time
 	TimeReason string // why Time was chosen
 	Columns    []Column
@@ -61,7 +61,7 @@ type Draft struct {
 	UserTime bool // the user set the time field
 }
 
-// AnyLevel is the name of a variable level that is no column.
+// AnyLevel is the name of a variable topic level that gets no column.
 const AnyLevel = "+"
 
 func (t *Draft) HasColumn(name string) bool {
@@ -79,7 +79,7 @@ func (t *Draft) Clone() *Draft {
 // reads the last element. Without this check, an omitted element would shift the others into the wrong columns.
 func (t *Draft) MinValues(c *Column) (n int) {
 	element := vocab.InList.FindStringSubmatch(c.From)
-	if element != nil && c.Stats.Distinct == nil && c.Stats.Nulls == 0 { // a copy of an old column
+	if element != nil && c.Stats.Distinct == nil && c.Stats.Nulls == 0 { // the column is a copy of an existing one
 		return c.MinValues
 	}
 
@@ -110,6 +110,7 @@ func (t *Draft) MinValues(c *Column) (n int) {
 	return n
 }
 
+// RawForm is the format of payloads that are read as plain bytes.
 var RawForm = payload.Format{Name: "text", Packed: "bytes"}
 
 // frameLength returns the size of the binary messages, or 0 if it varies. It keeps a last will on the same topic from
@@ -133,7 +134,8 @@ func (t *Draft) frameLength() (n int) {
 	return n
 }
 
-// sparkplugNodes lists the Sparkplug nodes that sent a birth. The agent must request rebirths, because they only send changes.
+// sparkplugNodes lists the Sparkplug nodes that sent a birth certificate. The agent must request rebirths, because they
+// only send changes.
 func (t *Draft) sparkplugNodes() (out []string) {
 	for _, s := range t.Samples {
 		if parts := strings.Split(s.Topic, "/"); t.Format.Packed == "sparkplug" && parts[2] == "NBIRTH" &&
@@ -145,16 +147,17 @@ func (t *Draft) sparkplugNodes() (out []string) {
 	return slices.Compact(out)
 }
 
+// Emptied is the column that lists the Sparkplug metrics that a message sets to null.
 var Emptied = decode.Column{Name: sparkplug.Emptied, From: "@." + sparkplug.Emptied, Type: "STRING"}
 
-// sendsChanges reports a Sparkplug B draft that needs the Emptied column.
+// sendsChanges reports whether t is a Sparkplug B draft that needs the Emptied column.
 func (t *Draft) sendsChanges() bool {
 	return t.Format.Packed == "sparkplug" && t.Rows == "$" && !slices.ContainsFunc(t.Columns, func(c Column) bool {
 		return c.Name == Emptied.Name
 	})
 }
 
-// PathToParent is the path of a parent's value from a row, "" if there is none.
+// PathToParent returns the path from a row to a value of its parent, or "" if there is none.
 func (t *Draft) PathToParent(s Candidate) string {
 	if s.From[0] == '$' || strings.HasPrefix(s.From, "json($") || strings.HasPrefix(s.From, "key($") {
 		return s.From
@@ -167,7 +170,7 @@ func (t *Draft) PathToParent(s Candidate) string {
 		up := "@" + strings.Repeat("^", len(t.Around)-i)
 		switch path, found := f.PathTo(s.Owner); {
 		case !found:
-		case path != "" && s.Moves(): // what an object beside the rows measures stays in its own table
+		case path != "" && s.Moves(): // the measurements of a sibling object stay in its own table
 			return ""
 		case strings.HasPrefix(s.From, "key(@"):
 			return "key(" + up + ")"
@@ -178,7 +181,7 @@ func (t *Draft) PathToParent(s Candidate) string {
 	return ""
 }
 
-// Moves reports a value that changes, and is no time or name.
+// Moves reports whether the candidate's value changes, and is neither a time nor a name.
 func (s Candidate) Moves() bool {
 	if s.Key || len(s.Stats.Distinct) < 2 {
 		return false
@@ -189,7 +192,7 @@ func (s Candidate) Moves() bool {
 	return s.Stats.Words == 0 || (s.Stats.Repeats && !vocab.IsID(s.Stats.Distinct[0]))
 }
 
-// WritesOnlyFloats reports a sender that writes every number but the time with a decimal point.
+// WritesOnlyFloats reports whether the sender writes every number except the time with a decimal point.
 func (t *Draft) WritesOnlyFloats() bool {
 	return !slices.ContainsFunc(t.Sources, func(s Candidate) bool {
 		plainIntegers := s.Stats.Integers && !s.Stats.ZeroFraction && s.Stats.Numbers > 0
@@ -208,7 +211,7 @@ func (t *Draft) TimesAt(level int) *payload.Stats {
 	return v
 }
 
-// LeafName returns the last meaningful name of the path: timestamp for timestamp.value.
+// LeafName returns the last meaningful name of the path, such as timestamp for timestamp.value.
 func (s *Candidate) LeafName() string {
 	last := len(s.Names) - 1
 	if last > 0 && (vocab.GenericValue.MatchString(s.Names[last]) || s.Names[last] == "$date") {
@@ -217,7 +220,7 @@ func (s *Candidate) LeafName() string {
 	return s.Names[last]
 }
 
-// FreeName returns name if no column has it, or else second, made unique.
+// FreeName returns name if no column has it. Otherwise it returns fallback, with a suffix if that is taken too.
 func (t *Draft) FreeName(name, fallback string) string {
 	for ; t.HasColumn(name); fallback += "_2" {
 		name = fallback
@@ -225,7 +228,7 @@ func (t *Draft) FreeName(name, fallback string) string {
 	return name
 }
 
-// TopicPattern writes levels as the topic of a mapping.
+// TopicPattern formats levels as the topic of a mapping.
 func TopicPattern(levels []Level) string {
 	parts := make([]string, len(levels))
 	for i, l := range levels {
@@ -243,7 +246,7 @@ func TopicPattern(levels []Level) string {
 	return strings.Join(parts, "/")
 }
 
-// IsSetting reports a topic such as oven/config, or oven/config/night_temp.
+// IsSetting reports whether the draft has a topic such as oven/config, or oven/config/night_temp.
 func (t *Draft) IsSetting() bool {
 	last := len(t.Levels) - 1
 	belowSettings := last > 0 && !t.Levels[last].Variable && vocab.SettingsTerm.MatchString(t.Levels[last-1].Text)
@@ -276,7 +279,7 @@ func (t *Draft) Mapping() decode.Mapping {
 
 	m.Format, m.Separator, m.Stream, m.Rows, m.Time, m.Where, m.Values = cmp.Or(t.Format.Packed, t.Format.Name),
 		t.Format.Separator, t.Stream, t.Rows, t.Time, t.Where, t.LineLength()+t.headerLength()+t.frameLength()
-	if t.Keyless != "" && t.Rows != "" { // where would apply to the rows, which may list the devices
+	if t.Keyless != "" && t.Rows != "" { // Where would apply to the rows, which may list the devices
 		m.Where = ""
 	}
 	m.Schema, m.Message, m.Nodes = t.Format.Schema, t.Format.Message, t.sparkplugNodes()
@@ -291,7 +294,7 @@ func (t *Draft) Mapping() decode.Mapping {
 	return m
 }
 
-// MappedColumns are the columns of the mapping.
+// MappedColumns returns the columns of the mapping, including those that only the stream has.
 func (t *Draft) MappedColumns() []Column {
 	if t.Pivot != nil {
 		return slices.Concat(t.Columns, t.Pivot.Long)

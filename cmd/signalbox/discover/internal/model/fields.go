@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	maxSymbolLength  = 3 // of a name such as t1
-	minDeviceFields  = 3 // similar fields that suggest devices even if not all names are IDs
-	minVaryingFields = 4 // the same, if the only evidence is that messages have different ones
-	minTwinFields    = 3 // fields that just two objects must share to be devices
+	maxSymbolLength  = 3 // the length of the longest symbol, such as t1
+	minDeviceFields  = 3 // this many similar fields suggest devices, even if not all names are IDs
+	minVaryingFields = 4 // this many are needed if the only evidence is that messages have different ones
+	minTwinFields    = 3 // if there are just two objects, they must share this many fields to be devices
 )
 
 // FieldDevices returns the fields of an object that are named after devices, and whether all of its fields are.
@@ -48,9 +48,9 @@ type deviceFields struct {
 	parent        *payload.Field
 	list          []*payload.Field
 	names         []string
-	stems         map[string]bool // names without trailing digits
-	ids, hardIDs  int             // among names
-	values, times int             // fields of parent that are named like a value, or like a time
+	stems         map[string]bool // the names without their trailing digits
+	ids, hardIDs  int             // how many of the names are IDs, and hard IDs
+	values, times int             // how many fields of parent are named like a value, and like a time
 	hasLongName   bool
 }
 
@@ -80,9 +80,9 @@ func (d *deviceFields) add(k *payload.Field) {
 	d.stems[strings.TrimRight(k.Key, "0123456789")] = true
 }
 
-// areProperties reports fields that describe a single device.
+// areProperties reports whether the fields describe a single device.
 func (d *deviceFields) areProperties() bool {
-	if every(d.names, vocab.Symbol.MatchString) { // U1, U2, U3
+	if every(d.names, vocab.Symbol.MatchString) { // such as U1, U2 and U3
 		return true
 	}
 	if !vocab.AreProperties(d.names) || vocab.HaveDevices(d.names) {
@@ -99,7 +99,7 @@ func (d *deviceFields) areDevices() bool {
 	return d.containersAreDevices()
 }
 
-// containersAreDevices judges fields that hold objects or lists.
+// containersAreDevices reports whether fields that hold objects or lists are devices.
 func (d *deviceFields) containersAreDevices() bool {
 	n := len(d.list)
 	first := d.list[0]
@@ -117,11 +117,11 @@ func (d *deviceFields) containersAreDevices() bool {
 	return enough && n+d.times == len(d.parent.Children)
 }
 
-// scalarsAreDevices judges fields that hold one value each.
+// scalarsAreDevices reports whether fields that hold one value each are devices.
 func (d *deviceFields) scalarsAreDevices() bool {
 	n := len(d.list)
 	switch {
-	case d.hardIDs == 0 && !d.hasLongName && len(d.stems) > 1: // t1, t2, p: measurements of one device
+	case d.hardIDs == 0 && !d.hasLongName && len(d.stems) > 1: // t1, t2 and p are measurements of one device
 		return false
 	case every(d.names, func(name string) bool { return vocab.OneDeviceTerm.MatchString(vocab.Snake(name)) }):
 		return false
@@ -132,7 +132,7 @@ func (d *deviceFields) scalarsAreDevices() bool {
 	case d.ids == n && n > 1:
 		return true
 	case n >= minDeviceFields && d.ids*2 >= n && d.list[0].Stats.ColumnType("") == "DOUBLE":
-		return true // freezer1, freezer2, cellar
+		return true // such as freezer1, freezer2 and cellar
 	}
 
 	return n >= minVaryingFields && d.parent.Varied() && !slices.ContainsFunc(d.names, func(name string) bool {

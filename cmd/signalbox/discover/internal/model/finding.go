@@ -21,7 +21,7 @@ type Finding struct {
 	Stream  string // empty if it concerns a topic or the whole plan
 	Column  string // empty if it concerns several
 	Message string
-	Fix     []Override // apply together; empty if no flag can fix it
+	Fix     []Override // overrides to apply together; empty if no flag can fix it
 }
 
 // Report collects the findings of a stage.
@@ -31,12 +31,12 @@ func (o Override) String() string {
 	return o.Flag + " " + prose.ShellWord(prose.Clean(o.Value, prose.MaxListLength))
 }
 
-// ColumnsOverride is a --key or --pivot for a stream.
+// ColumnsOverride returns a --key or --pivot override for a stream.
 func ColumnsOverride(flag, stream string, names []string) Override {
 	return Override{flag, stream + "=" + cmp.Or(strings.Join(names, ","), NoColumns)}
 }
 
-// Names of the checks.
+// These are the names of the checks.
 const (
 	ValueLost        CheckName = "value-lost"
 	DevicesShareRow  CheckName = "devices-share-row"
@@ -84,7 +84,7 @@ func (r *Report) Note(check CheckName, stream, format string, args ...any) {
 	r.Add(f)
 }
 
-// Add appends findings, leaving out duplicates: stages may run several times.
+// Add appends findings. It leaves out duplicates, because stages may run several times.
 func (r *Report) Add(list ...Finding) {
 	for _, f := range list {
 		if !slices.ContainsFunc(*r, func(o Finding) bool { return o.Stream == f.Stream && o.Message == f.Message }) {

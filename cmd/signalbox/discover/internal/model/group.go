@@ -19,13 +19,13 @@ type Group struct {
 	Shared  bool   // its topics also carry another format
 	Named   bool   // its lines begin with the name of a device
 	InRows  bool   // the user turned pivoting off
-	Where   string // a field that only these messages have
-	Needs   string // the path of such a field, if messages that match no mapping must be rejected
-	Keyless string // the field that names a device in the other messages of their topics
+	Where   string // the mapping's filter, which selects only these messages
+	Needs   string // the path of a field that only they have, if messages that match no mapping must be rejected
+	Keyless string // the field that these messages lack, and that names a device in the others of their topics
 	Beats   bool   // the keyless messages arrived throughout the capture
 }
 
-// DeviceDepth is how many levels of the topic name a device.
+// DeviceDepth returns how many leading levels of the topic name a device.
 func (g *Group) DeviceDepth() int {
 	for i, l := range slices.Backward(g.Levels) {
 		if l.Variable && !l.Rest {
@@ -33,13 +33,13 @@ func (g *Group) DeviceDepth() int {
 		}
 	}
 	n := len(g.Levels) - 1
-	if g.Lone { // battery_voltage/data
+	if g.Lone { // as in battery_voltage/data
 		n--
 	}
 	return max(1, n)
 }
 
-// IsSingleValue reports messages that have one value each.
+// IsSingleValue reports whether the messages have one value each.
 func (g *Group) IsSingleValue() bool {
 	last := g.Levels[len(g.Levels)-1]
 	generic := last.Variable || matchesAny(last.Text, vocab.VagueLevel, vocab.NeutralLevel)
@@ -75,7 +75,7 @@ func (g *Group) headerLength() (n int) {
 	return n
 }
 
-// LineLength is how many values each line of CSV has, 0 if it is not always the same.
+// LineLength returns how many values each line of headerless CSV has, or 0 if that varies or the format is another.
 func (g *Group) LineLength() (n int) {
 	if g.Format.Name != "csv" || g.Format.Header {
 		return 0

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// A steady reporting interval looks irregular to a listener: messages are lost or late, and the first may be
+// A steady reporting interval looks irregular to a listener, because messages are lost or late, and the first may be
 // retained. With forty devices that happens every minute. The other readings are still on schedule.
 
 const (
-	minIntervalGaps   = 3   // gaps needed to infer an interval
-	minDeviceReadings = 3   // mean readings per device needed to judge coverage
-	minCoverage       = 0.7 // share of the expected readings that must have arrived
+	minIntervalGaps   = 3   // the gaps needed to infer an interval
+	minDeviceReadings = 3   // the mean number of readings per device needed to judge coverage
+	minCoverage       = 0.7 // the share of the expected readings that must have arrived
 )
 
 // RowsByDevice returns each device's rows that have column c, in time order.
@@ -28,6 +28,7 @@ func (e *Readings) RowsByDevice(keys []int, c int) map[int][]int {
 	return devices
 }
 
+// Gaps returns the durations between consecutive rows.
 func (e *Readings) Gaps(rows []int) (out []time.Duration) {
 	for i := 1; i < len(rows); i++ {
 		out = append(out, e.Times[rows[i]].Sub(e.Times[rows[i-1]]))
@@ -43,7 +44,8 @@ func Beats(gap, interval time.Duration) int {
 	return 0
 }
 
-// onSchedule reports readings that return to the interval after each delay, and are never more frequent.
+// onSchedule reports whether readings with these gaps return to the interval after each delay, and are never more
+// frequent.
 func onSchedule(gaps []time.Duration, interval time.Duration) bool {
 	elapsed := time.Duration(0)
 	pending := 0
@@ -74,7 +76,7 @@ func IntervalOf(devices ...[]time.Duration) time.Duration {
 	for _, gap := range all {
 		total += gap
 	}
-	if total > interval*time.Duration(n)*7/4 { // too long for lost messages: these are bursts
+	if total > interval*time.Duration(n)*7/4 { // lost messages cannot explain such long gaps, so these are bursts
 		return 0
 	}
 
@@ -88,6 +90,7 @@ func IntervalOf(devices ...[]time.Duration) time.Duration {
 	return interval
 }
 
+// Interval returns the reporting interval of the devices, whose rows come from RowsByDevice, or 0 if they have none.
 func (e *Readings) Interval(devices map[int][]int) time.Duration {
 	var gaps [][]time.Duration
 	for _, rows := range devices {

@@ -13,33 +13,34 @@ type Rank int
 
 const (
 	RankNone     Rank = iota
-	RankDevice        // a key as soon as it differs
-	RankPart          // a part of a device: a key if its values alternate
-	RankKind          // a measurement name: a key if it resolves conflicts
-	RankAnyName       // like RankKind, but reported as a guess
-	RankPosition      // a list index: a key if nothing else distinguishes the elements
-	RankModel         // constant per device: a key if device numbers are ambiguous
-	RankUnlikely      // named like a value: a key if it alternates and nothing else resolves conflicts
+	RankDevice        // the column is a key as soon as its values differ
+	RankPart          // it names a part of a device, and is a key if its values alternate
+	RankKind          // it names a measurement, and is a key if it resolves conflicts
+	RankAnyName       // it is treated like RankKind, but reported as a guess
+	RankPosition      // it is a list index, and a key if nothing else distinguishes the elements
+	RankModel         // it is constant per device, and a key if device numbers are ambiguous
+	RankUnlikely      // it is named like a value, and a key if it alternates and nothing else resolves conflicts
 )
 
 const (
-	maxAbbreviation = 2   // length of a name that is too short to be a word
+	maxAbbreviation = 2   // a name up to this length is too short to be a word
 	maxDataIDLength = 12  // longer strings in a data column are payloads
 	minRadioHz      = 1e6 // a larger channel number is a frequency
-	maxPhase        = 3   // highest number of an electrical phase
-	maxPhaseLength  = 3   // of the name of an electrical phase
+	maxPhase        = 3   // the highest number of an electrical phase
+	maxPhaseLength  = 3   // the longest name of an electrical phase
 )
 
 // keyCandidate is a column that is being ranked.
 type keyCandidate struct {
 	*Column
-	name     string // normalized
+	name     string // the column's name, normalized
 	distinct []string
 }
 
 // RankOf ranks a column by its name and its values.
 func RankOf(c *Column) Rank {
-	name := strings.TrimSuffix(strings.Replace(vocab.Snake(c.Name), "time_2", "time", 1), "_value") // in_value
+	// Ignore the suffixes that avoid a clash with time or a keyword, as in in_value.
+	name := strings.TrimSuffix(strings.Replace(vocab.Snake(c.Name), "time_2", "time", 1), "_value")
 	k := keyCandidate{c, name, c.Stats.Distinct}
 	switch {
 	case strings.HasPrefix(c.From, "index("):
@@ -92,12 +93,12 @@ func (c keyCandidate) rank() Rank {
 	case vocab.CountWord.MatchString(name) && c.Stats.Words > 0 && c.holdsOnlyWords(): // a counter's name, not a count
 		return RankAnyName
 	case vocab.SenderTerm.MatchString(name) && c.Stats.Count-c.Stats.Nulls >= 2*len(distinct):
-		return RankDevice // its values recur: Message: {ID: 4711}
+		return RankDevice // its values recur, as in Message: {ID: 4711}
 	case vocab.DeviceKey.MatchString(name):
 		return RankDevice
 	case vocab.Sender.MatchString(name):
 		return RankAnyName
-	case c.IsPiece() && isString && !matchesAny(name, vocab.DeviceWord, vocab.UnitName): // named after its source
+	case c.IsPiece() && isString && !matchesAny(name, vocab.DeviceWord, vocab.UnitName): // it is named after its source
 		return RankAnyName
 	case vocab.TransientName.MatchString(strings.TrimSuffix(name, "_2")) && !strings.HasSuffix(name, "state_id"):
 		return RankNone
@@ -127,7 +128,7 @@ func (c keyCandidate) isDerived() bool {
 	return conditional || c.Split || c.Scaled
 }
 
-// isPayload reports the value of a message or list element itself, or raw data.
+// isPayload reports whether the column holds the value of a message or list element itself, or raw data.
 func (c keyCandidate) isPayload() bool {
 	element := c.From == "$.value" || c.From == "@" || strings.HasSuffix(c.From, "[@]")
 	whole := c.From == "$" || (element && c.Type != "STRING")
@@ -151,7 +152,7 @@ func (c keyCandidate) holdsBooleans() bool {
 	return c.Type == "BOOLEAN" || opposites || every(c.distinct, vocab.YesOrNo.MatchString)
 }
 
-// holdsMeasurements reports fractions, negative numbers, formatted values and coordinates.
+// holdsMeasurements reports whether the column holds fractions, negative numbers, formatted values or coordinates.
 func (c keyCandidate) holdsMeasurements() bool {
 	v := c.Stats
 	quotedFractions := v.Quoted == v.Count && !v.Integers && v.Min != v.Max
@@ -168,13 +169,14 @@ func (c keyCandidate) holdsMeasurements() bool {
 	return vocab.LaterPlace.MatchString(c.From) && v.Words == 0 && v.Quoted == 0
 }
 
-// isAttribute reports a count, a quality, a request ID or a previous value.
+// isAttribute reports whether the column is a count, a quality, a request ID or a previous value.
 func (c keyCandidate) isAttribute() bool {
 	isCount := vocab.HowManyOf.MatchString(c.name) && c.Stats.Words == 0
 	return isCount || matchesAny(c.name, vocab.QualityTerm, vocab.RequestTerm) || vocab.PreviousValue.MatchString(c.From)
 }
 
-// isRadioOrPower reports a signal, channel, input or output that is a quantity, not the number of a part.
+// isRadioOrPower reports whether the column is a signal, channel, input or output that is a quantity, not the number of
+// a part.
 func (c keyCandidate) isRadioOrPower() bool {
 	if c.Stats.Words != 0 || vocab.IDWord.MatchString(c.name) {
 		return false
@@ -187,7 +189,7 @@ func (c keyCandidate) holdsNonUnitWords() bool {
 	return len(c.distinct) > 1 && c.Stats.Words == c.Stats.Count && !slices.ContainsFunc(c.distinct, vocab.MayBeUnit)
 }
 
-// holdsProcessSteps distinguishes the steps of a process from parts, such as electrical phases.
+// holdsProcessSteps reports whether the values are the steps of a process, rather than parts such as electrical phases.
 func (c keyCandidate) holdsProcessSteps() bool {
 	if c.Stats.Words == 0 {
 		return c.Stats.Min == 0 && c.Stats.Max > maxPhase
@@ -204,7 +206,8 @@ func (c keyCandidate) holdsOnlyWords() bool {
 	return c.Type == "STRING" && c.Stats.Words == c.Stats.Count-c.Stats.Nulls
 }
 
-// holdsLabels reports several words or quoted positive integers: door: north, door: "2".
+// holdsLabels reports whether the column holds several words or quoted positive integers, as in door: north or door:
+// "2".
 func (c keyCandidate) holdsLabels() bool {
 	quotedNumbers := c.Stats.Integers && c.Stats.Min > 0 && c.Stats.Quoted == c.Stats.Count
 	return len(c.distinct) > 1 && (c.holdsOnlyWords() || quotedNumbers)
@@ -220,7 +223,7 @@ func isKnownNonQuantity(name string) bool {
 	return vocab.IsKnownWord(name) && !vocab.HasMeasurement(name) && !vocab.CoreQuantity.MatchString(name)
 }
 
-// startsWithQuantity reports names such as speed_kmph.
+// startsWithQuantity reports whether the first word of name is a quantity, as in speed_kmph.
 func startsWithQuantity(name string) bool {
 	return vocab.CoreQuantity.MatchString(FirstWord(name)) && vocab.QuantityOf(name) != "" &&
 		!vocab.IDWord.MatchString(name)

@@ -11,23 +11,23 @@ import (
 
 // Level is a level of a topic pattern.
 type Level struct {
-	Text     string // of a fixed one
-	Known    bool   // a profile says that it is fixed
-	Quantity bool   // names a quantity, as a sibling does
+	Text     string // the text of a fixed level
+	Known    bool   // the level is known to be fixed, for example from a profile
+	Quantity bool   // it names a quantity, as a sibling does
 	Variable bool
-	Name     string   // of a variable one, "" if not known yet
+	Name     string   // the name of a variable level, or "" if it is not known yet
 	Names    []string // the values seen
-	Rest     bool     // # at the end
+	Rest     bool     // it is the wildcard # at the end
 	UserSet  bool     // the user set its role
 }
 
-// NamesQuantity reports a fixed level that says what is measured.
+// NamesQuantity reports whether l is a fixed level that says what is measured.
 func (l Level) NamesQuantity() bool {
 	return !l.Variable && vocab.CoreQuantity.MatchString(vocab.Unaccented(l.Text))
 }
 
-// IsGivenName reports a word that the user may have chosen for one device. Beside shop/freezer, shop/oven is another
-// kind.
+// IsGivenName reports whether the level is a word that the user may have chosen for one device. A word for a kind of
+// device is not: beside shop/freezer, shop/oven is another kind.
 func (l Level) IsGivenName() bool {
 	name := strings.ToLower(l.Text)
 	switch {
@@ -39,7 +39,7 @@ func (l Level) IsGivenName() bool {
 	return !matchesAny(name, vocab.Plural, vocab.KindName, vocab.AreaName, vocab.Collection, vocab.Channels)
 }
 
-// MayBeDevice reports a fixed level that is not known to be a measurement or a kind of message.
+// MayBeDevice reports whether l is a fixed level that is not known to be a measurement or a kind of message.
 func (l Level) MayBeDevice() bool {
 	name := vocab.Snake(l.Text)
 	thing := strings.TrimRight(l.Text, "0123456789_-")
@@ -54,12 +54,13 @@ func (l Level) MayBeDevice() bool {
 	return !matchesAny(l.Text, vocab.VagueLevel, vocab.BridgeTerm) && !matchesAny(name, vocab.TimeNames, vocab.Technical)
 }
 
-// IsOwnName reports a name that denotes neither a value nor a part of a device.
+// IsOwnName reports whether name denotes neither a value nor a part of a device.
 func IsOwnName(name string) bool {
 	mayBeDevice := Level{Text: name}.MayBeDevice() && !vocab.SideName.MatchString(name)
 	return mayBeDevice && !vocab.ProgramWords()[vocab.Snake(name)] && vocab.PropertyOf(name) == ""
 }
 
+// Key returns a string that identifies the level among its siblings.
 func (l *Level) Key() string {
 	if l.Variable {
 		return "{" + l.Name + strconv.FormatBool(l.Rest)

@@ -14,9 +14,9 @@ import (
 
 // Addition links a draft to the existing mapping that it extends.
 type Addition struct {
-	Base  *decode.Mapping             // nil if there is none
-	Known bool                        // its devices fill the old stream, too
-	Has   map[*recording.Message]bool // the messages with its fields
+	Base  *decode.Mapping             // nil if the draft extends no mapping
+	Known bool                        // the draft's devices also fill the existing stream
+	Has   map[*recording.Message]bool // the messages that have the draft's fields
 }
 
 // LevelsOf parses the topic pattern of a mapping.
@@ -41,7 +41,7 @@ func DeclaredStreams(files []ddl.File) map[string]*sql.CreateStream {
 		if !IsSQL(f) {
 			continue
 		}
-		list, _ := sql.ParseScript(f.Text) // apply reports errors in it
+		list, _ := sql.ParseScript(f.Text) // apply reports syntax errors
 		for _, statement := range list {
 			if s, ok := statement.(*sql.CreateStream); ok {
 				out[strings.ToLower(s.Name)] = s
@@ -91,7 +91,7 @@ func (a *Addition) inheritSettings(m *decode.Mapping) {
 	}
 }
 
-// KeyColumns parses a list of key columns: site,meter.
+// KeyColumns parses a list of key columns, such as site,meter.
 func KeyColumns(text string) []string {
 	return slices.DeleteFunc(strings.FieldsFunc(text, func(r rune) bool {
 		return r == ',' || r == ' '

@@ -30,7 +30,7 @@ func PlainValue(s string) string {
 	return s
 }
 
-// OfMinute is the start of the minute for which a Shelly counts energy. Its other values are current.
+// OfMinute is the field with the start of the minute for which a Shelly counts energy. Its other values are current.
 const OfMinute = "minute_ts"
 
 // ListOf returns the path of the list that contains an element.
@@ -42,7 +42,7 @@ func ListOf(path string) (list string, ok bool) {
 	return path[:at], true
 }
 
-// Quantities maps a unit to its quantity, to name unnamed numbers.
+// Quantities maps a unit to its quantity. It provides names for unnamed numbers.
 var Quantities = map[string]string{"°C": "temperature", "℃": "temperature", "C": "temperature", "°F": "temperature",
 	"F": "temperature", "%": "percent", "%RH": "humidity", "V": "voltage", "mV": "voltage", "A": "current",
 	"mA": "current", "W": "power", "kW": "power",
@@ -86,6 +86,7 @@ const MaxFlagValues = 5
 
 const NMEA = "nmea"
 
+// BinaryWhy is the Format.Unreadable of payloads in an unknown binary format.
 const BinaryWhy = "the payloads have an unknown binary format. For protobuf, pass --schema FILE.proto. " +
 	"If you know the byte layout, pass --bytes"
 
@@ -94,7 +95,8 @@ func IsLongID(name string) bool {
 	return len(name) >= minLength && len(vocab.DigitsOf(name)) >= minDigits && !strings.ContainsAny(name, " .")
 }
 
-// IsUsualNone reports a common sentinel, or a value at the limit of a register, also in tenths or hundredths.
+// IsUsualNone reports whether f is a common sentinel, or a value at the limit of a register, also in tenths or
+// hundredths.
 func IsUsualNone(f float64) bool {
 	const maxBelowLimit = 3
 	for _, limit := range []float64{1 << 15, 1 << 16, 1 << 24, 1 << 31, 1 << 32} {
@@ -115,19 +117,20 @@ func SuggestedLimit(lo, hi float64) float64 {
 	return math.Ceil((hi+margin)/step) * step
 }
 
-// NamesIt reports a string field that is named like a label or an ID and does not hold several values.
+// NamesIt reports whether a string field is named like a label or an ID, and does not hold several values.
 func NamesIt(name string, v *payload.Stats) bool {
 	return (vocab.NoReading.MatchString(name) || vocab.IDWord.MatchString(name)) && !v.Sentences()
 }
 
+// Calculation returns a string for comparing how columns convert their values.
 func Calculation(c decode.Column) string {
 	return fmt.Sprintf("(%v %v %v %s)", c.Signed, c.Divide, c.Plus, c.Exponent+c.Bits+c.Decimal+c.UnitFrom)
 }
 
-// AsSent is the calculation of a column that has none.
+// AsSent is the Calculation of a column that stores values as they are sent.
 const AsSent = "(0 0 0 )"
 
-// The tables that every stream gets.
+// These are the suffixes of the tables that every stream gets.
 const (
 	NowTable  = "_now"
 	MeanTable = "_minutes"

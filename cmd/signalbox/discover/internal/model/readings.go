@@ -15,28 +15,28 @@ import (
 
 // Readings holds a stream's readings, dictionary-encoded: equal values of a column share a code, and 0 is NULL.
 type Readings struct {
-	Codes       [][]int     // by column and row
-	Texts       [][]string  // by column and code
-	Numbers     [][]float64 // of columns that hold numbers
+	Codes       [][]int     // the codes, by column and row
+	Texts       [][]string  // the values, by column and code
+	Numbers     [][]float64 // the numbers, by column and row; the code stands in where a column is not numeric
 	Instants    []int       // equal for rows with the same message and time
 	Times       []time.Time
-	Partial     bool   // it is a sample of the readings
+	Partial     bool   // these are only a sample of the readings
 	Brief       bool   // the capture is too short for every device to send twice
-	IsPosition  []bool // by column: it is a list index
-	isFieldName []bool // by column: it holds the names of sibling objects
+	IsPosition  []bool // whether each column is a list index
+	isFieldName []bool // whether each column holds the names of sibling objects
 
-	devices    map[string][]int // cache of GroupBy
-	Indicators []int            // columns whose jumps suggest several devices
+	devices    map[string][]int // the cached results of GroupBy
+	Indicators []int            // the columns whose jumps suggest several devices
 }
 
-// Limits on the readings sampled, the indicator columns, and the columns tried in pairs.
+// These constants limit the readings that are sampled, the indicator columns, and the columns that are tried in pairs.
 const (
 	MaxReadings = 5000
 	MaxTelling  = 32
 	MaxPaired   = 12
 )
 
-// isIndicator reports a column whose values may show that readings are of different devices.
+// isIndicator reports whether the column's values may show that readings come from different devices.
 func (c *Column) isIndicator() bool {
 	hasFractions := c.Type == "DOUBLE" && !c.Stats.Integers
 	switch {
@@ -181,7 +181,8 @@ func (s *Stream) ReadingsUpTo(batches []*column.Batch, limit int) *Readings {
 	return e
 }
 
-// instantBits is how many low bits of an instant number the times within one message.
+// instantBits is the number of low bits in an instant that count the times within one message. The other bits identify
+// the message.
 const instantBits = 20
 
 // Message returns the number of a row's message.
@@ -219,7 +220,7 @@ func (e *Readings) GroupBy(keys []int) []int {
 	return out
 }
 
-// Filled counts the rows that have a column.
+// Filled counts the rows that have a value in column c.
 func (e *Readings) Filled(c int) (n int) {
 	for _, code := range e.Codes[c] {
 		n += min(1, code)
@@ -227,7 +228,7 @@ func (e *Readings) Filled(c int) (n int) {
 	return n
 }
 
-// Having returns the devices that have a value in column c.
+// Having returns the devices that have a value in column c. by is a result of GroupBy.
 func (e *Readings) Having(c int, by []int) map[int]bool {
 	out := map[int]bool{}
 	for row, device := range by {
@@ -360,7 +361,7 @@ func (e *Readings) KeysRepeat(keys []int) bool {
 // MinJump is the smallest jump that is not attributed to sensor noise.
 const MinJump = 0.02
 
-// Varies reports keys that tell some readings apart.
+// Varies reports whether the keys tell some readings apart.
 func (e *Readings) Varies(keys []int) bool { return e.GroupCount(keys) > 1 }
 
 // GroupCount counts the distinct values of a key.
@@ -371,7 +372,7 @@ func (e *Readings) GroupCount(keys []int) int {
 	return max(1, slices.Max(e.GroupBy(keys)))
 }
 
-// Shared reports a column of which several devices have the same value.
+// Shared reports whether several devices have the same value in column c.
 func (e *Readings) Shared(keys []int, c int) bool {
 	first := map[int]int{}
 	for row, device := range e.GroupBy(keys) {

@@ -13,11 +13,11 @@ import (
 
 // Sequence describes the order of the values of some columns within each group of readings.
 type Sequence struct {
-	Pairs    int  // readings that follow another one
-	Changes  int  // with another value
-	Returns  int  // with one that was there before
-	Stays    int  // with the same value, after more than a burst
-	Quick    int  // with another value, within a burst
+	Pairs    int  // the readings that follow another one of their group
+	Changes  int  // the pairs in which the value changes
+	Returns  int  // the changes to a value that has occurred before
+	Stays    int  // the pairs that keep their value over a gap longer than a burst
+	Quick    int  // the changes within a burst
 	Together bool // two values occur in one message
 	Slow     bool // the value never changes quickly
 	Even     bool // the readings come at one interval, as those of one device do
@@ -25,6 +25,7 @@ type Sequence struct {
 	InTurn   bool // the values cycle in a fixed order, like polled devices
 }
 
+// Sequence analyzes the order of the values of columns, within each group of readings that have the same keys.
 func (e *Readings) Sequence(keys []int, columns ...int) Sequence {
 	devices := e.RowsByDevice(keys, columns[0])
 	codes := e.GroupBy(columns)
@@ -83,10 +84,12 @@ func (e *Readings) Sequence(keys []int, columns ...int) Sequence {
 	seq.Together = seq.Together || (seq.Changes > 0 && e.isFieldName[columns[0]])
 	seq.InTurn = seq.Returns > 1 && cycleMatches*5 >= cycleChecks*4
 	seq.Even = intervalGaps*2 > seq.Pairs && (!uneven || e.repeatsOnSchedule(devices, codes))
-	seq.Even = seq.Even || (seq.Regular && valuePersists) // a polled device never follows itself, so three readings suffice
+	// A polled device never follows itself, so three readings suffice.
+	seq.Even = seq.Even || (seq.Regular && valuePersists)
 	return seq
 }
 
+// AreEven reports whether the gaps are at least MinInterval, and the longest exceeds the shortest by at most a quarter.
 func AreEven(gaps []time.Duration) bool {
 	return slices.Min(gaps) >= MinInterval && slices.Max(gaps) <= slices.Min(gaps)*5/4
 }
@@ -97,7 +100,7 @@ const OneBurst = 2 * time.Second
 // MinInterval is the shortest reporting interval. Faster messages may be a burst from several devices.
 const MinInterval = 500 * time.Millisecond
 
-// SideBySide reports values that occur in one message, or that each have their own steady interval.
+// SideBySide reports whether the values of column c occur in one message, or each have their own steady interval.
 func (e *Readings) SideBySide(seq Sequence, keys []int, c int) bool {
 	if seq.Together || seq.Even {
 		return seq.Together
@@ -127,7 +130,7 @@ func (e *Readings) NumberSeries(c int, by []int) [][]float64 {
 	return out
 }
 
-// TooFewMessages reports rows that have too few messages for a regular interval.
+// TooFewMessages reports whether the devices have too few messages on average to show a regular interval.
 func (e *Readings) TooFewMessages(keys []int) bool {
 	n := 0
 	by := e.GroupBy(keys)

@@ -7,7 +7,7 @@ import (
 	"signalbox/internal/errcode"
 )
 
-// Setting is one --set flag: shop.temperature.divide=10.
+// Setting is one --set flag, such as shop.temperature.divide=10.
 type Setting struct{ Stream, Column, Key, Value string }
 
 // SettingList holds the --set flags in their order.
@@ -43,7 +43,7 @@ func (s Setting) Override() Override {
 	return Override{"--set", s.Stream + "." + s.Column + "." + s.Key + "=" + s.Value}
 }
 
-// SilenceKey sets the timeout of the silence alert: shop.time.silence=12h.
+// SilenceKey is the setting for the timeout of the silence alert, as in shop.time.silence=12h.
 const SilenceKey = "silence"
 
 func (s Setting) IsSilence() bool { return s.Column == TimeColumn && s.Key == SilenceKey }

@@ -16,9 +16,9 @@ import (
 type Pivot struct {
 	By      []string // the columns with the names
 	Names   []string // the names seen
-	Long    []Column // per-measurement columns, kept in the stream but not in its tables
+	Long    []Column // the per-measurement columns, which stay in the stream but not in its tables
 	Key     []string // the key that would give each name a row
-	Said    bool     // requested by the user
+	Said    bool     // the user requested the pivot
 	Rekeyed bool     // it replaced a key, which --pivot cannot express
 }
 
@@ -34,28 +34,28 @@ type Stream struct {
 	Name         string
 	Columns      []Column
 	Drafts       []*Draft
-	LongestGap   time.Duration // the longest between two messages of a device, 0 if none sent two
+	LongestGap   time.Duration // the longest gap between two messages of a device, or 0 if none sent two
 	Uneven       bool          // some devices may pause much longer than LongestGap
 	Irregular    bool          // the gaps show no fixed interval
 	EventDriven  bool          // devices send on events, so gaps mean nothing
-	Rests        bool          // idle for days, like a bus or a shop
-	Sleeps       bool          // idle each night
-	MeasuringSQL string        // condition for the periodic devices, if only some are
-	DrivingSQL   string        // condition for vehicles that are not parked, if they report that
+	Rests        bool          // devices may be idle for days, like a bus or a shop
+	Sleeps       bool          // devices are idle each night
+	MeasuringSQL string        // the condition for the periodic devices, if only some are periodic
+	DrivingSQL   string        // the condition for vehicles that are not parked, if they report that
 
-	Late        time.Duration   // how old readings may be on receipt, 0 if they are current
+	Late        time.Duration   // how old readings may be on receipt, or 0 if they are current
 	DeviceNames map[string]bool // the values of its keys
 	Nickname    string          // the column that alerts show beside the key
-	Occasional  bool            // its messages come now and then, beside the readings
-	UserSilence time.Duration   // silence timeout from --set, 0 if none
+	Occasional  bool            // its messages come now and then, beside the readings of another stream
+	UserSilence time.Duration   // the silence timeout from --set, or 0 if there is none
 
 	FewMeans bool  // pipeline.sql has no room for all averages
 	Waits    bool  // its rows lack a parent's key, so its own is chosen in the next round
-	Conflict error // lines that do not agree on the type of a column
+	Conflict error // set if lines of line protocol disagree on the type of a column
 }
 
-// holdsSiblingNames reports a column with the names of sibling objects in one message. They are not a time series, even if
-// their times are far apart.
+// holdsSiblingNames reports whether column c holds the names of sibling objects in one message. They are not a time
+// series, even if their times are far apart.
 func (s *Stream) holdsSiblingNames(e *Readings, c int) bool {
 	col := &s.Columns[c]
 	recurringNames := col.From == "key(@)" && col.Stats.Words >= col.Stats.Count && col.Stats.Repeats
@@ -77,7 +77,8 @@ func (s *Stream) Clone() *Stream {
 	return &out
 }
 
-// OneValueEach reports a stream whose columns do not say what is measured, or that has only one.
+// OneValueEach reports whether the stream has a column that does not say what is measured, or only one value per
+// message.
 func (s *Stream) OneValueEach() bool {
 	return s.HasValue() || (len(s.Drafts) == 1 && s.Drafts[0].IsSingleValue())
 }
@@ -89,16 +90,16 @@ func (s *Stream) LevelOf(c *Column) int {
 	})
 }
 
-// CountsFor is the age up to which a reading is current. A bridge may repeat a dead sensor's last reading forever.
+// CountsFor returns the age up to which a reading is current. A bridge may repeat a dead sensor's last reading forever.
 func (s *Stream) CountsFor() time.Duration {
 	return max(30*time.Minute, 2*s.Late).Truncate(time.Minute)
 }
 
-// Extends reports a stream that only adds fields to another. The other has the silence alerts, because a field may be
-// rare.
+// Extends reports whether the stream only adds fields to another. The other has the silence alerts, because a field may
+// be rare.
 func (s *Stream) Extends() bool { return len(s.Drafts) > 0 && s.Drafts[0].Known }
 
-// Duration is the time between the receipts of the first and the last message of a stream.
+// Duration returns the time between the receipt of the stream's first and last message.
 func (s *Stream) Duration() time.Duration {
 	var first, last time.Time
 	for _, t := range s.Drafts {
@@ -174,7 +175,7 @@ func (s *Stream) LongColumns() (out []Column) {
 	return out
 }
 
-// HasValue reports a column whose name does not say what it measures.
+// HasValue reports whether the stream has a column whose name does not say what it measures.
 func (s *Stream) HasValue() bool {
 	return slices.ContainsFunc(s.Columns, func(c Column) bool {
 		// from_value has its suffix only because from is an SQL keyword.
@@ -187,7 +188,7 @@ func (s *Stream) HasValue() bool {
 	})
 }
 
-// FixFor is the Setting that fixes a finding, or advice where the mapping cannot express it, as in line protocol.
+// FixFor returns the Setting that fixes a finding, or Advice where the mapping cannot express it, as in line protocol.
 func (s *Stream) FixFor(column, key, value string) fmt.Stringer {
 	addsSentinel := key == "no_value" && value != NoColumns
 	if s.Drafts[0].Stream == "" || (s.SendsChanges() && addsSentinel) {
@@ -196,7 +197,7 @@ func (s *Stream) FixFor(column, key, value string) fmt.Stringer {
 	return Setting{s.Name, column, key, value}
 }
 
-// sqlAdvice says how to get the effect of a setting in SQL.
+// sqlAdvice explains how to get the effect of a setting in SQL.
 func sqlAdvice(column, key, value string) Advice {
 	const inPlace = " in place of the column in the tables of pipeline.sql"
 	switch name := sql.QuoteName(column); {
@@ -218,16 +219,18 @@ func (s *Stream) HasBirths() bool {
 		slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Name == "online" })
 }
 
+// SendsChanges reports whether the stream comes from Sparkplug B nodes, which send only the values that change.
 func (s *Stream) SendsChanges() bool { return slices.ContainsFunc(s.Drafts, (*Draft).sendsChanges) }
 
 // GoneColumn is the suffix of the column that flags a value that has stopped arriving.
 const GoneColumn = "_gone"
 
+// SaysGone reports whether c gets a GoneColumn, which requires that it is watched and that the name is free.
 func (s *Stream) SaysGone(c *Column) bool {
 	return c.Watched && !slices.ContainsFunc(s.Columns, func(o Column) bool { return o.Name == c.Name+GoneColumn })
 }
 
-// Keys are the names of the columns that tell devices apart.
+// Keys returns the names of the columns that tell devices apart.
 func (s *Stream) Keys() (out []string) {
 	for _, c := range s.Columns {
 		if c.Key {
@@ -269,7 +272,8 @@ func (c *Column) hasNumbers() bool {
 	return c.Type == "STRING" && c.Stats.Mixed()
 }
 
-// outranksBattery reports a measurement that shows that the device's battery is only its power supply.
+// outranksBattery reports whether the column is a measurement that shows that the device's battery is only its power
+// supply.
 func (c *Column) outranksBattery() bool {
 	if !c.hasDoubles() || matchesAny(c.Name, vocab.PowerSupply, vocab.Diagnostic) {
 		return false

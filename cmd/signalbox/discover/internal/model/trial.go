@@ -11,9 +11,9 @@ import (
 
 // Loss is a value that no mapping reads.
 type Loss struct {
-	Topic, Key, Value string // of the first occurrence
+	Topic, Key, Value string // the topic, field and value of the first occurrence
 	Count             int
-	Reason            decode.Reason // of a rejected message
+	Reason            decode.Reason // why the message was rejected, if it was
 }
 
 // WholeMessage is the Loss.Key of a rejected message.
@@ -39,15 +39,15 @@ func (l Loss) String() string {
 // Trial is the output of the agent's decoder for the messages.
 type Trial struct {
 	Batches  []*column.Batch // in the order of the messages, for each stream and chunk
-	At       []time.Time     // of receipt
+	At       []time.Time     // the time of receipt of each batch
 	Losses   []Loss
 	Faults   []decode.Fault
 	Divided  []float64 // the divisors in the mappings
-	Switches string    // paths of the columns in which 1 is true
-	Paths    string    // of columns and times
+	Switches string    // the paths of the columns in which 1 is true
+	Paths    string    // the paths of times and columns whose values the readings may not contain verbatim
 }
 
-// Unread are messages that get no mapping.
+// Unread describes messages that get no mapping.
 type Unread struct {
 	Topic, Why string
 	Messages   int
