@@ -11,7 +11,8 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Words that mean "no alarm" or "unknown". Words for an active alarm differ between vendors, so they are not listed.
+// These patterns match words that mean "no alarm" or, in NoAlarmWords, also "unknown". Words for an active alarm differ
+// between vendors, so they are not listed.
 const (
 	allClearWords = `-*|none|no?|keine?|(no|keine?)[ _-]?(alarm|fault|error|leak|smoke|fehler|st.e?rung)s?|not[ _-]?detected|dry|clear(ed)?|ok|success|normal|inactive|off|false|([aef]|0x)?0+`
 	NoAlarmWords  = `(?i)^ *(` + allClearWords + `|null|n/a|unknown|unavailable) *$`
@@ -19,7 +20,7 @@ const (
 
 var NoAlarmWord, NoAlarm = vocab.Compile(`(?i)^(` + allClearWords + `)$`), vocab.Compile(NoAlarmWords)
 
-// AlarmsInWords reports an alarm string that has had an all-clear value, or a list of alarms.
+// AlarmsInWords reports whether c is an alarm string that has had an all-clear value, or a list of alarms.
 func AlarmsInWords(c *model.Column) bool {
 	if c.Type != "STRING" || c.InTopic || !hasAlarmName(c) {
 		return false
@@ -32,7 +33,8 @@ func hasAlarmName(c *model.Column) bool {
 	return vocab.AlarmName.MatchString(c.Name) || vocab.AlarmText.MatchString(c.Name)
 }
 
-// SaysDry reports the state of a leak sensor. The column or stream name must confirm it: soil and weather are dry too.
+// SaysDry reports whether c is the state of a leak sensor. The column or stream name must confirm it, because soil and
+// weather can be dry too.
 func SaysDry(s *model.Stream, c *model.Column) bool {
 	named := vocab.WaterTerm.MatchString(c.Name) || vocab.WaterTerm.MatchString(s.Name)
 	return named && !c.InTopic && slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
@@ -40,7 +42,7 @@ func SaysDry(s *model.Stream, c *model.Column) bool {
 	})
 }
 
-// hasNoFaultYet reports a field for faults that each message has, and that was null or 0 in all.
+// hasNoFaultYet reports whether c is a field for faults that each message has, and that was null or 0 in all of them.
 func hasNoFaultYet(s *model.Stream, c *model.Column) bool {
 	if c.Type == "DOUBLE" {
 		return IsErrorNumber(c) && len(c.Stats.Distinct) == 1 && c.Stats.First() == "0"
@@ -49,10 +51,11 @@ func hasNoFaultYet(s *model.Stream, c *model.Column) bool {
 	return alwaysNull && hasAlarmName(c) && IsCleared(s, c)
 }
 
-// IsErrorNumber reports an error code that may be negative. In other alarms, -1 may mean unknown.
+// IsErrorNumber reports whether c is an error code that may be negative. In other alarms, -1 may mean unknown.
 func IsErrorNumber(c *model.Column) bool { return c.Name == "error" || c.Name == "err" }
 
-// Alarms returns the alarm columns. One that is already raised may only mean "armed", so the user must enable its rule.
+// Alarms returns the alarm columns. An alarm that is already raised may only mean "armed", so it is returned
+// separately, and the user must enable its rule.
 func Alarms(s *model.Stream) (certain, raised []*model.Column) {
 	if IsCommand(s) || HasSettings(s) {
 		return nil, nil
@@ -63,7 +66,7 @@ func Alarms(s *model.Stream) (certain, raised []*model.Column) {
 		switch {
 		case c.Key, vocab.AboutAlarm.MatchString(c.Name), !vocab.TemplateName.MatchString(c.Name):
 		case vocab.ErrorName.MatchString(c.Name) && UsedInValidity(s, c):
-		case c.OnlyOn && c.Type == "STRING" && vocab.MachineState.MatchString(c.Name): // covered by the state rule
+		case c.OnlyOn && c.Type == "STRING" && vocab.MachineState.MatchString(c.Name): // the state rule covers it
 		case c.OnlyOn && c.Name != "alarm", hasNoFaultYet(s, c):
 			certain = append(certain, c)
 		case !AlarmsInWords(c) && !SaysDry(s, c) && !isAlarmFlag(s, c):
@@ -76,7 +79,7 @@ func Alarms(s *model.Stream) (certain, raised []*model.Column) {
 	return certain, raised
 }
 
-// isAlarmFlag reports a boolean or 0/1 column that is named like an alarm.
+// isAlarmFlag reports whether c is a boolean or 0/1 column that is named like an alarm.
 func isAlarmFlag(s *model.Stream, c *model.Column) bool {
 	switch named := vocab.AlarmName.MatchString(c.Name); {
 	case len(c.Stats.Distinct) == 0:
@@ -88,7 +91,7 @@ func isAlarmFlag(s *model.Stream, c *model.Column) bool {
 	}
 }
 
-// mayBeArmed reports a flag that has been on and may only say that the alarm is enabled.
+// mayBeArmed reports whether c is a flag that has been on and may only say that the alarm is enabled.
 func mayBeArmed(s *model.Stream, c *model.Column) bool {
 	on := func(v string) bool { return model.PlainValue(v) == "true" || model.PlainValue(v) == "1" }
 	return (vocab.MayBeArmed.MatchString(c.Name) || isAmongAlarms(s, c)) && slices.ContainsFunc(c.Stats.Distinct, on)
@@ -104,18 +107,19 @@ func isAmongAlarms(s *model.Stream, c *model.Column) bool {
 		})
 }
 
-// IsCommand reports a stream of commands sent to devices.
+// IsCommand reports whether s is a stream of commands sent to devices.
 func IsCommand(s *model.Stream) bool {
 	return !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return !vocab.ToDevice.MatchString(t.Levels[len(t.Levels)-1].Text)
 	})
 }
 
+// HasSettings reports whether all topics of the stream carry settings.
 func HasSettings(s *model.Stream) bool {
 	return !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return !t.IsSetting() })
 }
 
-// UsedInValidity reports a column that appears in the validity condition of the main value or of a position.
+// UsedInValidity reports whether c appears in the validity condition of the main value or of a position.
 func UsedInValidity(s *model.Stream, c *model.Column) bool {
 	return slices.ContainsFunc(append(Positions(s), s.MainValue()), func(v *model.Column) bool {
 		return v != nil && strings.Contains(v.ValidWhen, sql.QuoteName(c.Name))
@@ -126,13 +130,13 @@ func UsedInValidity(s *model.Stream, c *model.Column) bool {
 func AlertName(s *model.Stream, c *model.Column, suffix string, taken map[string]int) string {
 	alert := prose.Camel(vocab.Snake(s.Name)+"_"+vocab.Snake(c.Name)) + suffix
 	taken[alert]++
-	if taken[alert] > 1 { // v1_1 and v11
+	if taken[alert] > 1 { // v1_1 and v11 have the same name in camel case
 		alert += fmt.Sprint(taken[alert])
 	}
 	return alert
 }
 
-// ReportsHealthy reports a column whose first value means that the device is healthy.
+// ReportsHealthy reports whether the first value of c means that the device is healthy.
 func ReportsHealthy(s *model.Stream, c *model.Column) bool {
 	switch first := c.Stats.First(); {
 	case first == "false" || first == "0":
@@ -145,8 +149,8 @@ func ReportsHealthy(s *model.Stream, c *model.Column) bool {
 	}
 }
 
-// isHealthFlag reports a column that is true while the device is healthy. An online flag on its own topic is a last
-// will, which the silence alert covers.
+// isHealthFlag reports whether c is true while the device is healthy. An online flag on its own topic is a last will,
+// which the silence alert covers.
 func isHealthFlag(s *model.Stream, c *model.Column) bool {
 	link := vocab.LinkName.MatchString(c.Name) && len(s.Drafts) == 1 && !s.HasBirths()
 	return link || (vocab.WellName.MatchString(c.Name) && !strings.Contains(c.Name, "packets"))

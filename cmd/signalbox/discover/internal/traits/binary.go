@@ -9,10 +9,10 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// Shorter strings are valid hex or base64 by chance.
+// Strings shorter than these lengths may be valid hex or base64 by chance.
 const minHexLength, minBase64Length = 4, 8
 
-// mayHoldBytes reports a column named like a raw payload, or one that is too long for an address and is unnamed or
+// mayHoldBytes reports whether c is named like a raw payload, or is too long for an address and is either unnamed or
 // always different.
 func mayHoldBytes(c *model.Column) bool {
 	namedAsBytes := vocab.RawWord.MatchString(c.Name) || vocab.GenericValue.MatchString(c.Name) ||
@@ -42,7 +42,7 @@ func ByteEncoding(c *model.Column) string {
 		return ""
 	}
 
-	hexCount, base64Count, encoded := 0, 0, false // encoded: some value cannot be an ordinary word
+	hexCount, base64Count, encoded := 0, 0, false // encoded means that some value cannot be an ordinary word
 	for _, text := range c.Stats.Distinct {
 		_, err := base64.StdEncoding.DecodeString(text)
 		switch digits := strings.TrimPrefix(text, "0x"); {

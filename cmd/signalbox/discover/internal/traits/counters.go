@@ -10,7 +10,7 @@ import (
 )
 
 // Passenger counts never contradict each other and are sent when a bus stops, so neither values nor intervals reveal
-// the key. The field names do: they are nearly the same across vendors.
+// the key. The field names do, because they are nearly the same across vendors.
 
 // PassengerCounts returns the in and out counts, or nil if the stream is not a passenger counter.
 func PassengerCounts(s *model.Stream) (out []*model.Column) {
@@ -32,13 +32,14 @@ func PassengerCounts(s *model.Stream) (out []*model.Column) {
 	return out
 }
 
-// IsPassage reports one of the PassengerCounts. It checks the name first, which avoids most scans of the columns.
+// IsPassage reports whether c is one of the PassengerCounts. It checks the name first, which avoids most scans of the
+// columns.
 func IsPassage(s *model.Stream, c *model.Column) bool {
 	return (vocab.WayIn.MatchString(c.Name) || vocab.WayOut.MatchString(c.Name)) &&
 		slices.ContainsFunc(PassengerCounts(s), func(o *model.Column) bool { return o.Name == c.Name })
 }
 
-// IsDoor reports the number or name of a counter's door, as opposed to its open or closed state.
+// IsDoor reports whether c is the number or name of a counter's door, as opposed to its open or closed state.
 func IsDoor(s *model.Stream, c *model.Column) bool {
 	if c.InTopic || !vocab.DoorName.MatchString(c.Name) || PassengerCounts(s) == nil {
 		return false
@@ -51,13 +52,13 @@ func IsDoor(s *model.Stream, c *model.Column) bool {
 	return c.Stats.Words > 0 || (c.Stats.Integers && numbered)
 }
 
-// IsStop reports the current location of a vehicle's passenger counter.
+// IsStop reports whether c is the current location of a vehicle's passenger counter.
 func IsStop(s *model.Stream, c *model.Column) bool {
 	named := !c.InTopic && vocab.OnTheWay.MatchString(c.Name)
 	return named && PassengerCounts(s) != nil && OnVehicle(s)
 }
 
-// OnVehicle reports a column, or a level of the topic, that names vehicles.
+// OnVehicle reports whether a column or a topic level of the stream names vehicles.
 func OnVehicle(s *model.Stream) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 		if c.InTopic {
@@ -72,12 +73,13 @@ func namesVehicle(c *model.Column) bool {
 	return !c.InTopic && named && HasDeviceOnlyName(c)
 }
 
+// IsVehicle reports whether c identifies the vehicle of a passenger counter.
 func IsVehicle(s *model.Stream, c *model.Column) bool {
 	return namesVehicle(c) && PassengerCounts(s) != nil
 }
 
-// IsClass reports the category that a list element counts: adult, pram, out. It identifies the element, but is not a
-// device that could go silent.
+// IsClass reports whether column i is the category that a list element counts, such as adult, pram or out. It
+// identifies the element, but is not a device that could go silent.
 func IsClass(s *model.Stream, e *model.Readings, i int) bool {
 	c := &s.Columns[i]
 	words := c.Type == "STRING" && c.Stats.Words >= c.Stats.Count

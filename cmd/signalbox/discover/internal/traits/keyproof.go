@@ -16,7 +16,8 @@ import (
 // MaxNameLevels is how many levels of a topic still look like the name of a device.
 const MaxNameLevels = 7
 
-// Proves reports whether both the name and the readings of column c show that it is a key beside rest.
+// Proves reports whether both the name and the readings of column c show that it belongs in the key, beside the other
+// key columns in rest. seq is the sequence of c within rest.
 func Proves(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, c int) bool {
 	col := &s.Columns[c]
 	names := col.Stats.Distinct
@@ -47,7 +48,7 @@ func Proves(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, 
 		return false
 	case !col.InTopic && eachValueOnce && messageID():
 		return false
-	case plainNumber && (eachValueOnce || unordered): // a measurement
+	case plainNumber && (eachValueOnce || unordered): // it is a measurement
 		return false
 	case restIsConstant && (col.InTopic || deviceID()):
 		return true
@@ -76,13 +77,13 @@ func Proves(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, 
 	return polled && (unshared || inList)
 }
 
-// areDevicesSeenOnce reports non-recurring values that look like devices with one message each: they arrive in a burst
-// or are named like devices. A value that lasted for a while before the next one is a state.
+// areDevicesSeenOnce reports whether non-recurring values look like devices with one message each, because they arrive
+// in a burst or are named like devices. A value that lasted for a while before the next one is a state.
 func areDevicesSeenOnce(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, c int) bool {
 	col := &s.Columns[c]
 	earlierKey := func(i int) bool { return i < c && len(s.Columns[i].Stats.Distinct) > 1 }
 	switch {
-	case col.InTopic && !slices.ContainsFunc(rest, earlierKey): // the first name in the topic
+	case col.InTopic && !slices.ContainsFunc(rest, earlierKey): // it is the first name in the topic
 		return true
 	case HasDeviceOnlyName(col) && col.Type == "STRING" && !e.Varies(InTopic(s, rest)): // or in the message
 		return true
@@ -96,7 +97,8 @@ func areDevicesSeenOnce(s *model.Stream, e *model.Readings, seq model.Sequence, 
 	return irregularLevel && (col.Stats.AreIDs() || !e.Shared(rest, c))
 }
 
-// Relays reports a topic level that names the receiver: the same device address appears under several of its values.
+// Relays reports whether column c is a topic level that names the receiver. The same device address then appears under
+// several of its values.
 func Relays(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	return s.Columns[c].InTopic && slices.ContainsFunc(rest, func(i int) bool {
 		names := s.Columns[i].Stats.Distinct
@@ -105,10 +107,11 @@ func Relays(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	})
 }
 
+// Moving reports whether c is named like a coordinate or a distance, which suggests a device that moves.
 func Moving(c model.Column) bool { return vocab.MovingTerm.MatchString(c.Name) }
 
-// keyLooksLikeDevices reports a key whose name or values suggest devices, their parts or measurement names. own says
-// that no two devices share a value.
+// keyLooksLikeDevices reports whether the name or the values of key column c suggest devices, their parts or
+// measurement names. unshared means that no two devices share a value.
 func keyLooksLikeDevices(s *model.Stream, c int, unshared bool) bool {
 	col := &s.Columns[c]
 	switch r := RankByName(*col); {
@@ -122,12 +125,13 @@ func keyLooksLikeDevices(s *model.Stream, c int, unshared bool) bool {
 	return (col.Stats.AreIDs() || unshared) && !MayMeasure(col)
 }
 
-// IsBareList reports rows that are one value of a list each.
+// IsBareList reports whether each row of the stream is a single value from a list.
 func IsBareList(s *model.Stream) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.From == "@" })
 }
 
-// Regular reports a stream whose messages mostly arrive on topics with a steady interval. Such topics coexist.
+// Regular reports whether the stream's messages mostly arrive on topics with a steady interval. Such topics are active
+// at the same time.
 func Regular(s *model.Stream) bool {
 	times := map[string][]time.Time{}
 	all := 0
@@ -152,7 +156,7 @@ func Regular(s *model.Stream) bool {
 	return steady*2 > all
 }
 
-// TopicsRepeat reports a stream with enough messages per topic for IDs to have recurred.
+// TopicsRepeat reports whether the stream has enough messages per topic for IDs to have recurred.
 func TopicsRepeat(s *model.Stream) bool {
 	messages := 0
 	topics := map[string]bool{}
@@ -199,7 +203,7 @@ func Spread(s *model.Stream, e *model.Readings, key int) (exclusive, shared, nam
 	return exclusive, shared, len(keysWithAny)
 }
 
-// OtherFields reports that no two values of a key come with the same set of columns.
+// OtherFields reports whether each value of a key comes with a different set of columns.
 func OtherFields(s *model.Stream, e *model.Readings, key int) bool {
 	seen := map[string]bool{}
 	has := make([][]byte, len(e.Texts[key]))
@@ -218,15 +222,15 @@ func OtherFields(s *model.Stream, e *model.Readings, key int) bool {
 	return len(seen) == len(has)-1
 }
 
-// MayPivot reports a stream whose columns discover is free to choose.
+// MayPivot reports whether discover is free to choose the columns of the stream.
 func MayPivot(s *model.Stream) bool {
 	return !s.SendsChanges() && !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return t.Stream == "" || t.Base != nil
 	})
 }
 
-// DescribeConflict describes two readings of one device that have different values of a column, and what else differs
-// most.
+// DescribeConflict describes two consecutive readings of one device that differ in column c, together with the
+// measurement that differs most between them.
 func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (description string) {
 	last := map[int]int{}
 	maxDistance := 0.0
@@ -260,7 +264,7 @@ func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (de
 	return description
 }
 
-// Choices are the columns that may be a key.
+// Choices lists, for a message, the columns that may be a key.
 func Choices(s *model.Stream) string {
 	var names []string
 	for _, c := range s.Columns {
@@ -288,12 +292,12 @@ func Toggles(s *model.Stream, e *model.Readings, keys []int, add ...int) bool {
 	return false
 }
 
-// Thresholds for the jumps between consecutive readings of a measurement.
+// These thresholds apply to the jumps between consecutive readings of a measurement.
 const (
-	jumpReduction      = 3  // factor by which a key must reduce them
-	smallJumpReduction = 10 // the same below model.MinJump
+	jumpReduction      = 3  // the factor by which a key must reduce the jumps
+	smallJumpReduction = 10 // the same factor for jumps below model.MinJump
 	negligibleJump     = model.MinJump / 20
-	unprovenDiscount   = 10 // divides the gain of names that have hardly recurred
+	unprovenDiscount   = 10 // the divisor for the gain of names that have hardly recurred
 )
 
 // ContradictionsResolved scores how much adding columns to the key reduces the jumps in the measurements.
@@ -333,11 +337,12 @@ func ContradictionsResolved(e *model.Readings, s *model.Stream, keys []int, add 
 	return gain
 }
 
-// IsMetadata reports a column that describes the message rather than a measurement.
+// IsMetadata reports whether c describes the message rather than a measurement.
 func IsMetadata(c *model.Column) bool {
 	return vocab.NotAveraged.MatchString(c.Name) || (c.Type != "DOUBLE" && c.Stats.NeverRepeat())
 }
 
+// IsLoRa reports whether the first message of the stream mentions terms of a LoRaWAN network.
 func IsLoRa(s *model.Stream) bool {
 	return len(s.Drafts) > 0 && vocab.LoRaTerm.MatchString(string(s.Drafts[0].Samples[0].Payload))
 }
@@ -346,7 +351,7 @@ func IsLoRa(s *model.Stream) bool {
 func Unsettled(s *model.Stream, e *model.Readings, keys []int, rank func(int) model.Rank) (out []int) {
 	for i, c := range s.Columns {
 		r := rank(i)
-		likeReading := len(c.Stats.Distinct) > MaxRooms || c.Stats.Max <= 1 // a measurement or a switch
+		likeReading := len(c.Stats.Distinct) > MaxRooms || c.Stats.Max <= 1 // it may be a measurement or a switch
 		switch {
 		case len(out) == model.MaxPaired, r == model.RankNone, r == model.RankPosition:
 		case slices.Contains(keys, i), IsStop(s, &c), IsPassage(s, &c):
@@ -368,7 +373,7 @@ func Unsettled(s *model.Stream, e *model.Readings, keys []int, rank func(int) mo
 const MaxRooms = 8
 
 // ExplainingColumn returns a non-key column, whatever its name, that stops the measurements from jumping, or -1. With
-// sure, its values must also behave like device IDs.
+// strict, its values must also behave like device IDs.
 func ExplainingColumn(s *model.Stream, e *model.Readings, keys, refused []int, strict bool) int {
 	for i := range s.Columns {
 		c := &s.Columns[i]
@@ -392,7 +397,7 @@ func Without(keys []int, c int) []int {
 	return slices.DeleteFunc(slices.Clone(keys), func(k int) bool { return k == c })
 }
 
-// KeyNamesDevices reports keys that tell devices apart, and not only what they measure.
+// KeyNamesDevices reports whether the keys tell devices apart, and not only what they measure.
 func KeyNamesDevices(s *model.Stream, e *model.Readings, keys []int) bool {
 	return e.Varies(slices.DeleteFunc(slices.Clone(keys), func(k int) bool {
 		return RankByName(s.Columns[k]) == model.RankKind || e.IsPosition[k] ||
@@ -400,7 +405,7 @@ func KeyNamesDevices(s *model.Stream, e *model.Readings, keys []int) bool {
 	}))
 }
 
-// Jumps reports a temperature or level that changes implausibly between consecutive readings of a device.
+// Jumps reports whether a temperature or level changes implausibly between consecutive readings of a device.
 func Jumps(s *model.Stream, e *model.Readings, keys []int) bool {
 	at := slices.IndexFunc(s.Columns, func(c model.Column) bool {
 		return c.Type == "DOUBLE" && vocab.Temperature.MatchString(c.Name)
@@ -420,7 +425,8 @@ func Jumps(s *model.Stream, e *model.Readings, keys []int) bool {
 	return mean > threshold
 }
 
-// GoesRound reports numbers that are far from the one before, and near the one two, three or four before.
+// GoesRound reports whether each number is far from the previous one, but near the one that came two, three or four
+// places earlier, as when devices report in turn.
 func GoesRound(list []float64) bool {
 	distanceRange := func(n int) (least, most float64) {
 		least = math.Inf(1)
@@ -442,7 +448,8 @@ func GoesRound(list []float64) bool {
 	return false
 }
 
-// Splits reports a key that some readings lack, while others of the same device have it and the same measurement.
+// Splits reports whether some readings lack key column c, while others of the same device have both it and the same
+// measurement.
 func Splits(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	by := e.GroupBy(rest)
 	for i := range s.Columns {
@@ -452,7 +459,7 @@ func Splits(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 			continue
 		}
 
-		has := map[int]int{} // by device: 1 without the key, 2 with it
+		has := map[int]int{} // by device: bit 0 if seen without the key, bit 1 if seen with it
 		for row, device := range by {
 			if e.Codes[i][row] > 0 {
 				has[device] |= 1 << min(1, e.Codes[c][row])
@@ -465,7 +472,7 @@ func Splits(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	return false
 }
 
-// NamesNumber reports a column that may name the measurement in a generic value.
+// NamesNumber reports whether column c may name the measurement in a generic value.
 func NamesNumber(s *model.Stream, c int) bool {
 	changes := func(o model.Column) bool {
 		return !o.Key && vocab.GenericValue.MatchString(vocab.LastPart(o.Name)) && len(o.Stats.Distinct) > 1

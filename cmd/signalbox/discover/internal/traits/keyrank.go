@@ -12,7 +12,8 @@ import (
 // maxReading is the size from which an integer is more likely an ID or a time than a measurement.
 const maxReading = 1e6
 
-// isUplinkField reports a field of a radio message outside its list of gateways. The topic identifies the device.
+// isUplinkField reports whether c is a field of a radio message outside its list of gateways. The topic identifies the
+// device.
 func isUplinkField(s *model.Stream, c *model.Column) bool {
 	gatewayRows := len(s.Drafts) == 1 && s.Drafts[0].Profile != nil && vocab.Receivers.MatchString(s.Drafts[0].Rows)
 	return gatewayRows && strings.HasPrefix(c.From, "$") && RankByName(*c) != model.RankDevice
@@ -34,20 +35,20 @@ func RankBeside(s *model.Stream, i int) model.Rank {
 		return model.RankPart
 	case mayNameValue(c, r) && s.HasValue():
 		return model.RankKind
-	case c.Name == "event" && slices.ContainsFunc(s.Columns, mixed): // events of different kinds
+	case c.Name == "event" && slices.ContainsFunc(s.Columns, mixed): // the events are of different kinds
 		return model.RankKind
 	}
 	return r
 }
 
-// isUnitNumber reports recurring integers in a field called unit or num.
+// isUnitNumber reports whether c is called unit or num and holds recurring integers.
 func isUnitNumber(c *model.Column) bool {
 	named := (c.Name == "unit" || c.Name == "num") && c.Type != "STRING"
 	ordinals := c.Stats.Integers && c.Stats.Min >= 0 && c.Stats.Min < c.Stats.Max
 	return named && ordinals && c.Stats.Repeats
 }
 
-// mayNameValue reports a weakly ranked column of words that are message names or measurement names.
+// mayNameValue reports whether c is a weakly ranked column of words that are message names or measurement names.
 func mayNameValue(c *model.Column, r model.Rank) bool {
 	if (r != model.RankNone && r != model.RankAnyName) || c.Stats.Words != c.Stats.Count {
 		return false
@@ -61,13 +62,14 @@ func mayNameValue(c *model.Column, r model.Rank) bool {
 	return c.Type == "STRING" && !isValue && vocab.AreMeasured(slices.DeleteFunc(slices.Clone(c.Stats.Distinct), path))
 }
 
-// IsRadioChannel reports the channel on which a LoRa message was received.
+// IsRadioChannel reports whether c is the channel on which a LoRa message was received.
 func IsRadioChannel(s *model.Stream, c *model.Column) bool {
 	named := strings.HasPrefix(vocab.LastPart(c.Name), "chan") && strings.HasPrefix(c.From, "$")
 	return named && !vocab.DecodedIn.MatchString(c.From) && IsLoRa(s)
 }
 
-// IsCard reports the card IDs seen by readers that measure nothing and are identified by another column.
+// IsCard reports whether c holds the card IDs seen by readers that measure nothing and are identified by another
+// column.
 func IsCard(s *model.Stream, c *model.Column) bool {
 	cards := vocab.LastPart(c.Name) == "uid" && vocab.CardNumber.MatchString(c.Stats.First()) &&
 		len(c.Stats.Distinct) > 1
@@ -80,14 +82,14 @@ func IsCard(s *model.Stream, c *model.Column) bool {
 	})
 }
 
-// isLineProtocolField reports a numeric field beside varying tags. The tags identify the series.
+// isLineProtocolField reports whether c is a numeric field beside varying tags. The tags identify the series.
 func isLineProtocolField(s *model.Stream, c *model.Column) bool {
 	number := !c.Tag && c.Type != "STRING" && !vocab.IDWord.MatchString(c.Name)
 	return number &&
 		slices.ContainsFunc(s.Columns, func(o model.Column) bool { return o.Tag && len(o.Stats.Distinct) > 1 })
 }
 
-// repeatsNonDeviceLevel reports a field that repeats a topic level known not to be a device.
+// repeatsNonDeviceLevel reports whether c is a field that repeats a topic level known not to be a device.
 func repeatsNonDeviceLevel(s *model.Stream, c *model.Column) bool {
 	return len(s.Drafts) > 0 && len(c.Stats.Distinct) > 1 &&
 		slices.ContainsFunc(s.Drafts[0].Levels, func(l model.Level) bool {
@@ -97,14 +99,14 @@ func repeatsNonDeviceLevel(s *model.Stream, c *model.Column) bool {
 		})
 }
 
-// Identifies reports a column whose name or values look like IDs.
+// Identifies reports whether the name or the values of c look like IDs.
 func Identifies(c *model.Column) bool {
 	named := vocab.IDWord.MatchString(c.Name) || vocab.EndsInID(c.Name)
 	return named || (c.Type == "STRING" && c.Stats.AreIDs())
 }
 
-// MayName reports values that could be IDs, whatever the column's name: they recur and are not fractions, times or
-// states.
+// MayName reports whether the values of c could be IDs, whatever the column's name. They must recur, and not be
+// fractions, times or states.
 func MayName(c *model.Column) bool {
 	v := c.Stats
 	derived := c.When != nil || c.AsJSON || c.Split
@@ -132,12 +134,13 @@ func RankByName(c model.Column) model.Rank {
 	return model.RankOf(&c)
 }
 
-// identifiesDevice reports a column with the name or the address of a device: meter_id, but not server_id.
+// identifiesDevice reports whether c holds the name or the address of a device, as meter_id does but server_id does
+// not.
 func identifiesDevice(c *model.Column) bool {
 	return vocab.IsHardID(c.Stats.First()) || HasDeviceName(c)
 }
 
-// HasDeviceName reports a column that is named like a device.
+// HasDeviceName reports whether c is named like a device.
 func HasDeviceName(c *model.Column) bool {
 	name := vocab.Snake(c.Name)
 	if vocab.KeyName.MatchString(name) || vocab.DeviceKey.MatchString(name) {
@@ -147,7 +150,8 @@ func HasDeviceName(c *model.Column) bool {
 		vocab.DeviceWord.MatchString(strings.TrimSuffix(strings.TrimSuffix(name, "_id"), "_name"))
 }
 
-// MayMeasure reports numbers that are not named like IDs, and are either unnamed or too large to be ordinals.
+// MayMeasure reports whether c holds numbers that are not named like IDs, and are either unnamed or too large to be
+// ordinals.
 func MayMeasure(c *model.Column) bool {
 	r := RankByName(*c)
 	unranked := r == model.RankAnyName || r == model.RankUnlikely || r == model.RankNone
@@ -158,8 +162,8 @@ func MayMeasure(c *model.Column) bool {
 	return notOrdinal && c.Stats.Max < maxReading && !slices.ContainsFunc(c.Stats.Distinct, payload.NotNumber)
 }
 
-// MayBeMessageID reports a visitor ID, or a generic ID with generated values: numbers, or long codes other than
-// addresses.
+// MayBeMessageID reports whether c is a visitor ID, or a generic ID with generated values: numbers, or long codes other
+// than addresses.
 func MayBeMessageID(c *model.Column) bool {
 	name := vocab.Snake(c.Name)
 	first := c.Stats.First()
@@ -174,12 +178,12 @@ func MayBeMessageID(c *model.Column) bool {
 	return !payload.NotNumber(first) || card || token
 }
 
-// HasDeviceOnlyName reports a name that can only mean a device: freezer, meter_id.
+// HasDeviceOnlyName reports whether the name of c can only mean a device, such as freezer or meter_id.
 func HasDeviceOnlyName(c *model.Column) bool {
 	return RankByName(*c) == model.RankDevice && !MayBeMessageID(c) && HasDeviceName(c)
 }
 
-// IsReading reports the single value of a topic, or a number named like a property.
+// IsReading reports whether c is the single value of a topic, or a number named like a property.
 func IsReading(s *model.Stream, c *model.Column) bool {
 	structural := c.InTopic || c.Tag || strings.Contains(c.From, "(")
 	if structural || (c.Type == "STRING" && c.Stats.Words > 0) {

@@ -19,7 +19,7 @@ type NewField struct {
 	Shaped bool  // other messages have an array or object there
 
 	Stream string         // the target stream
-	Like   *decode.Column // the column that reads it on another topic, or nil
+	Like   *decode.Column // the column that reads the field on another topic, or nil
 }
 
 // NameColumns returns the columns that other columns' `when` conditions refer to.
@@ -31,7 +31,7 @@ func NameColumns(m *decode.Mapping) (names []string) {
 	return slices.Compact(names)
 }
 
-// IsPivoted reports a path that has the values of several names.
+// IsPivoted reports whether the path from carries the values of several names, each in its own column.
 func IsPivoted(m *decode.Mapping, from string) bool {
 	return slices.ContainsFunc(m.Columns, func(c decode.Column) bool { return len(c.When) > 0 && c.From == from })
 }
@@ -61,8 +61,8 @@ func PathsOf(c decode.Column) []string {
 	return paths
 }
 
-// IsCalledAs reports a field whose name resembles that of a column or its source field. A generic value goes by the
-// name of its parent.
+// IsCalledAs reports whether the field's name resembles that of a column or of its source field. A generic value goes
+// by the name of its parent.
 func (m *NewField) IsCalledAs(name string, paths []string) bool {
 	plain := func(name string) string { return strings.ReplaceAll(vocab.Snake(name), "_", "") }
 	own := m.Names[len(m.Names)-1]
@@ -81,6 +81,7 @@ func (m *NewField) IsCalledAs(name string, paths []string) bool {
 	})
 }
 
+// IsWithin reports whether path equals other or is nested in it.
 func IsWithin(path, other string) bool {
 	return path == other || strings.HasPrefix(path, other+".") || strings.HasPrefix(path, other+"[")
 }

@@ -14,14 +14,15 @@ import (
 // Devices of one kind send the same kind of value. Names whose values differ in unit or type, or that mention different
 // quantities, are therefore measurements. Magnitude alone says little: a kettle draws 100 times the power of a router.
 
-// The results of ValueRank.
+// These are the results of ValueRank.
 const (
 	genericValue = iota
 	vagueValue
 	specificColumn
 )
 
-// ValueRank is 0 for a column named just "value" or the like, 1 for others that do not name a quantity, and else 2.
+// ValueRank returns 0 for a column named just "value" or the like, 1 for others that do not name a quantity, and 2 for
+// the rest.
 func ValueRank(s *model.Stream, c *model.Column) int {
 	field := vocab.LastPart(strings.TrimRight(c.From, "']) "))
 	if strings.ContainsFunc(field, unicode.IsLetter) {
@@ -61,6 +62,7 @@ func ValueRank(s *model.Stream, c *model.Column) int {
 	return specificColumn
 }
 
+// IsValue reports whether c holds a value whose quantity its own name does not give.
 func IsValue(s *model.Stream, c *model.Column) bool { return ValueRank(s, c) < specificColumn }
 
 // ValueIndexes returns the generic value columns, or nil if several other columns name their quantity.
@@ -84,7 +86,8 @@ func ValueIndexes(s *model.Stream) (out []int) {
 	return out
 }
 
-// SharedWords returns the column with the common measurement names for the per-device IDs in column k, or -1.
+// SharedWords returns the column that has measurement names common to all devices, where column k has a separate ID for
+// each device's measurements. It returns -1 if there is none.
 func SharedWords(s *model.Stream, e *model.Readings, k int, devices []int) int {
 	at := WordsLike(s, e, devices, []int{k})
 	sharedNames := at >= 0 && !e.Shared(devices, k) && e.Shared(devices, at)
@@ -121,8 +124,8 @@ func WordsLike(s *model.Stream, e *model.Readings, devices, by []int) int {
 	return best
 }
 
-// AreMeasurands reports whether column k holds measurement names. sure means that the words show it, not only the
-// values.
+// AreMeasurands reports whether column k holds measurement names. certain means that the words show it, not only the
+// values. rest are the other key columns, and values the generic value columns.
 func AreMeasurands(s *model.Stream, e *model.Readings, k int, rest, values []int) (likely, certain bool) {
 	c := &s.Columns[k]
 	names := e.Texts[k][min(1, len(e.Texts[k])):]
@@ -191,7 +194,7 @@ func AreMeasurands(s *model.Stream, e *model.Readings, k int, rest, values []int
 
 	value := &s.Columns[values[0]]
 	types, sizes := Differences(s, e, k, rest, values)
-	twoInputs := len(names) < 3 && (vocab.SameStem(names[0], names[1]) || vocab.Digits.MatchString(names[0])) // inputs
+	twoInputs := len(names) < 3 && (vocab.SameStem(names[0], names[1]) || vocab.Digits.MatchString(names[0]))
 	kindField := slices.Contains([]string{"type", "kind", "path", "key"}, c.Name) && ValueRank(s, value) == genericValue
 	bySize := sizes && !twoInputs && !vocab.NamesQuantity(QuantityName(s, value))
 	differ := types || (sizes && point)
@@ -199,7 +202,8 @@ func AreMeasurands(s *model.Stream, e *model.Readings, k int, rest, values []int
 	return differ || (sharedByDevices && plausible), false
 }
 
-// isOnlyTopicKey reports the only key in a topic, where a later level or a key field names the measurement.
+// isOnlyTopicKey reports whether c is the only key in a topic, while a later level or a key field names the
+// measurement.
 func isOnlyTopicKey(s *model.Stream, c *model.Column, rest []int) bool {
 	if !c.InTopic || len(InTopic(s, rest)) > 0 {
 		return false
@@ -211,15 +215,15 @@ func isOnlyTopicKey(s *model.Stream, c *model.Column, rest []int) bool {
 	}))
 }
 
-// NamesDevices reports a payload field that is specifically named like a device.
+// NamesDevices reports whether c is a payload field that is specifically named like a device.
 func NamesDevices(c *model.Column) bool {
 	field := !c.InTopic && !strings.HasPrefix(c.From, "key(")
 	generic := vocab.GenericID.MatchString(c.Name) || vocab.AnyLabel.MatchString(c.Name)
 	return field && !generic && HasDeviceOnlyName(c)
 }
 
-// Differences compares the values under each name in column k, per device. types reports different units or types.
-// sizes reports different magnitudes between names, with similar magnitudes under each name.
+// Differences compares the values under each name in column k, per device. types means that they differ in unit or
+// type. sizes means that magnitudes differ between names, but are similar under each name.
 func Differences(s *model.Stream, e *model.Readings, k int, rest, valueColumns []int) (types, sizes bool) {
 	type observation struct {
 		kind string
@@ -238,7 +242,7 @@ func Differences(s *model.Stream, e *model.Readings, k int, rest, valueColumns [
 			}
 
 			unit := cmp.Or(v.Unit, s.UnitUnder(e, m.Rows))
-			sizesUnreliable = sizesUnreliable || unit != "" // which says more than a size does
+			sizesUnreliable = sizesUnreliable || unit != "" // a unit says more than a size does
 			current := observation{s.Columns[i].Name + v.ColumnType("") + DimensionOf(unit), v}
 			device := devices[m.Rows[0]]
 			for _, o := range byDevice[device] {
@@ -258,12 +262,13 @@ func Differences(s *model.Stream, e *model.Readings, k int, rest, valueColumns [
 	return types, sizes && !sizesUnreliable
 }
 
-// DimensionOf is the same for the units of one quantity.
+// DimensionOf returns a string that is the same for all units of one quantity.
 func DimensionOf(unit string) string {
 	return cmp.Or(model.Quantities[unit], model.Quantities[strings.TrimLeft(unit, "kMG")], unit)
 }
 
-// isMuchLarger reports numbers that are all many times larger than others, too much so for two thermometers.
+// isMuchLarger reports whether all numbers in high are many times larger than those in low, too much so for two
+// thermometers.
 func isMuchLarger(high, low *payload.Stats) bool {
 	const minRatio, clearRatio, maxDegrees = 8, 100, 100
 	positive := high.Min <= high.Max && low.Min <= low.Max && low.Min > 0

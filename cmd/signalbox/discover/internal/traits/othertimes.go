@@ -15,7 +15,8 @@ import (
 
 // A gateway that repeats a sensor's values may add when it last received them, or their age.
 
-// HeardBeside returns SQL for the measurement time given by such a field, or "", and the greatest age seen.
+// HeardBeside returns SQL for the measurement time that such a field gives for value, or "" if there is none. It also
+// returns the greatest age seen.
 func HeardBeside(s *model.Stream, value *model.Column) (at string, oldest time.Duration) {
 	measured := value != nil && value.When == nil && value.IsMeasurement()
 	if !measured || len(s.Drafts) != 1 {
@@ -48,7 +49,7 @@ func HeardBeside(s *model.Stream, value *model.Column) (at string, oldest time.D
 	return "", 0
 }
 
-// TimeSQL is a column as a TIMESTAMP, in SQL. "" if that would need its format or its zone.
+// TimeSQL returns SQL for a column as a TIMESTAMP, or "" if that would need its format or its zone.
 func TimeSQL(c *model.Column) string {
 	const maxEpochSeconds, maxEpochMillis = 1e11, 1e14
 	zoned := c.Type == "STRING" && vocab.WithZone.MatchString(c.Stats.First())
@@ -98,8 +99,8 @@ func ClockBeside(s *model.Stream, value *model.Column) *model.Column {
 	return candidates[0]
 }
 
-// isInOtherBranch reports a time outside the value's topic branch, where several branches have a time of that name:
-// battery/captured says nothing about parking/latitude.
+// isInOtherBranch reports whether a time is outside the value's topic branch, while several branches have a time of
+// that name. For example, battery/captured says nothing about parking/latitude.
 func isInOtherBranch(s *model.Stream, clock *model.Draft, value *model.Column) bool {
 	last := len(clock.Levels) - 1
 	isSameNamedTime := func(t *model.Draft) bool {
@@ -112,7 +113,7 @@ func isInOtherBranch(s *model.Stream, clock *model.Draft, value *model.Column) b
 	return slices.ContainsFunc(s.Drafts, isSameNamedTime) && !slices.ContainsFunc(s.Drafts, hasValueInBranch)
 }
 
-// OnlyTime reports a topic that has nothing but a time.
+// OnlyTime reports whether the draft's topic carries nothing but a time.
 func OnlyTime(t *model.Draft) bool { return len(t.Sources) == 1 && t.Time.From == t.Sources[0].From }
 
 // timeFormatSuffix matches the suffixes of one time that is sent in several formats.
@@ -120,7 +121,8 @@ var timeFormatSuffix = regexp.MustCompile(`_?(utc|local|unix|iso|epoch|ms)$`)
 
 var DigitRun = regexp.MustCompile(`\d+`)
 
-// HasRowTimes reports list rows with their own timestamps. Their position in the list identifies nothing.
+// HasRowTimes reports whether the rows of a list have their own timestamps. Their position in the list then identifies
+// nothing.
 func HasRowTimes(t *model.Draft) bool {
 	from := t.Time.From
 	inElement := strings.HasPrefix(from, "@.") || strings.HasPrefix(from, "@[") || strings.HasPrefix(from, "key(")

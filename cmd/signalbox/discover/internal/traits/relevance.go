@@ -16,8 +16,8 @@ const (
 	RelevanceVarying    Relevance = iota // a measurement that had several values
 	RelevanceSteady                      // a constant measurement
 	RelevanceState                       // a state, a count or a setting
-	RelevanceIncidental                  // about the message, the radio or the program
-	RelevanceEmpty
+	RelevanceIncidental                  // information about the message, the radio or the program
+	RelevanceEmpty                       // a column that has had no value
 )
 
 func ColumnRelevance(c *model.Column) Relevance {
@@ -64,7 +64,8 @@ func ByRelevance(list []*model.Column) []*model.Column {
 	return list
 }
 
-// How many measurements of a stream get an average and their own time: normally, and if pipeline.sql would be too long.
+// MaxMeans is how many measurements of a stream get an average and their own time. FewMeans applies instead if
+// pipeline.sql would be too long.
 const (
 	MaxMeans = 100
 	FewMeans = 12
@@ -84,6 +85,7 @@ func AveragedColumns(s *model.Stream) (list, others []*model.Column) {
 	return list[:most], list[most:]
 }
 
+// MainFirst returns list with the stream's main value moved to the front.
 func MainFirst(s *model.Stream, list []*model.Column) []*model.Column {
 	if at := slices.Index(list, s.MainValue()); at > 0 {
 		return slices.Concat(list[at:at+1], list[:at], list[at+1:])

@@ -10,7 +10,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// Plausible ranges of raw values.
+// These constants give the plausible ranges of raw values.
 const (
 	maxClimateValue  = 1e4 // a temperature or humidity in hundredths
 	maxDurationValue = 1e4
@@ -22,7 +22,7 @@ const (
 	minMainsDigits, maxMainsDigits       = 4.5, 6.5 // the leading digits of 50 or 60 Hz
 )
 
-// Unscaled reports numbers whose unit is given by neither the message nor the user.
+// Unscaled reports whether c holds numbers whose unit is given by neither the message nor the user.
 func Unscaled(c *model.Column) bool {
 	number := (c.Type == "DOUBLE" || c.Type == "BIGINT") && hasNumbers(c)
 	explained := c.Key || c.Scaled || c.DisplayUnit != ""
@@ -49,7 +49,8 @@ func QuantityName(s *model.Stream, c *model.Column) string {
 	return c.Name
 }
 
-// LooksScaled reports numbers that are too large for what they measure. Those with fractions must be impossible.
+// LooksScaled reports whether the numbers in c are too large for what they measure. Numbers with fractions count only
+// if they are impossible.
 func LooksScaled(s *model.Stream, c *model.Column) bool {
 	if !Unscaled(c) {
 		return false
@@ -79,7 +80,8 @@ func LooksScaled(s *model.Stream, c *model.Column) bool {
 	}
 }
 
-// InMillivolts reports a cell voltage in mV: by its name, or as the voltage beside a battery column.
+// InMillivolts reports whether c is a cell voltage in mV. Either its name shows that, or it is the voltage beside a
+// battery column.
 func InMillivolts(s *model.Stream, c *model.Column) bool {
 	besideBattery := c.Name == "voltage" && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 		return o.Name == "battery"
@@ -90,7 +92,7 @@ func InMillivolts(s *model.Stream, c *model.Column) bool {
 	return inRange && (besideBattery || cell)
 }
 
-// SetDivisor sets a column's divisor and scales its statistics. 0 means unknown.
+// SetDivisor sets a column's divisor and scales its statistics. A divisor of 0 means that the scale is unknown.
 func SetDivisor(c *model.Column, by float64) {
 	c.Scaled = by != 0
 	if c.Scaled && by != 1 {
@@ -112,7 +114,7 @@ func SetOffset(c *model.Column, plus float64) {
 	if plus != 0 {
 		v := *c.Stats
 		round := func(f float64) float64 { return math.Round(f*1e6) / 1e6 }
-		if by := cmp.Or(c.Divide, 1); v.Sentinel != 0 { // must match the agent's arithmetic exactly
+		if by := cmp.Or(c.Divide, 1); v.Sentinel != 0 { // this must match the agent's arithmetic exactly
 			v.Sentinel = (round(v.Sentinel*by) + float64(plus*by)) / by
 		}
 		v.Min, v.Max, c.Stats, c.Plus = round(v.Min+plus), round(v.Max+plus), &v, plus
@@ -122,14 +124,14 @@ func SetOffset(c *model.Column, plus float64) {
 // suspiciousDegrees is a temperature from which an integer may count tenths.
 const suspiciousDegrees = 130
 
-// Applies reports a column that is the exponent of another one.
+// Applies reports whether another column of the stream uses the given one as its exponent.
 func Applies(s *model.Stream, exponent *model.Column) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 		return c.Exponent != "" && c.Exponent == exponent.From
 	})
 }
 
-// ByTens is 1, 2 or 3 for numbers of which one is about ten, a hundred or a thousand times the other, else 0.
+// ByTens returns 1, 2 or 3 if one number is about ten, a hundred or a thousand times the other, and otherwise 0.
 func ByTens(x, y float64) float64 {
 	tens := math.Abs(math.Log10(math.Abs(y / x)))
 	const tolerance = 0.03 // in powers of ten
@@ -139,14 +141,14 @@ func ByTens(x, y float64) float64 {
 	return 0
 }
 
-// TensAbove reports a number that is roughly ten, a hundred or a thousand times that of another device.
+// TensAbove reports whether large is roughly ten, a hundred or a thousand times small, which comes from another device.
 func TensAbove(large, small float64) bool {
 	tens := math.Log10(large / small)
 	const tolerance = 0.15 // per power of ten
 	return tens > 0.5 && tens < 3.5 && math.Abs(tens-math.Round(tens)) < tolerance*math.Round(tens)
 }
 
-// MeasuresWhole reports an integer measurement of unknown scale that is not a count or a time.
+// MeasuresWhole reports whether c is an integer measurement of unknown scale that is not a count or a time.
 func MeasuresWhole(s *model.Stream, c *model.Column) bool {
 	name := QuantityName(s, c)
 	last := vocab.LastPart(strings.TrimRight(c.Name, "0123456789_"))
@@ -167,7 +169,8 @@ func MeasuresWhole(s *model.Stream, c *model.Column) bool {
 		return false
 	}
 
-	lineInteger := c.Type == "BIGINT" && c.From == "" && !vocab.CountWord.MatchString(c.Name) // 241i in line protocol
+	// Line protocol marks its integers, as in 241i.
+	lineInteger := c.Type == "BIGINT" && c.From == "" && !vocab.CountWord.MatchString(c.Name)
 	number := (c.Type == "DOUBLE" || lineInteger) && hasNumbers(c)
 	integral := number && (c.Stats.Integers || PassesRegisters(s, c))
 	abbreviated := len(c.Name) < 3 && c.Stats.Magnitude() < maxReading
@@ -176,13 +179,14 @@ func MeasuresWhole(s *model.Stream, c *model.Column) bool {
 	return integral && c.Stats.Magnitude() > 1 && !timeOrScale
 }
 
-// measuresDespiteName reports a measurement that is named like a state or a count. last is the last word of its name.
+// measuresDespiteName reports whether c is a measurement that is named like a state or a count. last is the last word
+// of its name.
 func measuresDespiteName(s *model.Stream, c *model.Column, last string) bool {
 	const maxStateCodes = 10
 	if vocab.StateName.MatchString(c.Name) {
 		stateTopic := c.From == "$" && c.Name == "state" // a common topic for any value
 		onlyValue := stateTopic || (len(s.Measurements()) == 1 && len(c.Stats.Distinct) > 2)
-		packed := c.Stats.Max > math.MaxUint16 // several values in its bits
+		packed := c.Stats.Max > math.MaxUint16 // its bits hold several values
 		if packed || (onlyValue && c.Stats.Magnitude() >= maxStateCodes) {
 			return true
 		}
@@ -191,7 +195,8 @@ func measuresDespiteName(s *model.Stream, c *model.Column, last string) bool {
 	return namedByTopic && vocab.Direction.MatchString(last)
 }
 
-// PassesRegisters reports integers written as floats (215.0, 216.0, 218.0) in a stream without any fractions.
+// PassesRegisters reports whether c holds integers written as floats (215.0, 216.0, 218.0) in a stream without any
+// fractions.
 func PassesRegisters(s *model.Stream, c *model.Column) bool {
 	return c.Stats.ZeroFraction && len(c.Stats.Distinct) > 2 &&
 		!slices.ContainsFunc(s.Measurements(), func(o *model.Column) bool {
@@ -199,7 +204,7 @@ func PassesRegisters(s *model.Stream, c *model.Column) bool {
 		})
 }
 
-// HasUnit reports a column whose unit is in another field of the message.
+// HasUnit reports whether the unit of c is in another field of the message.
 func HasUnit(s *model.Stream, c *model.Column) bool {
 	return slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 		unit := o.Stats.AreUnits() && vocab.UnitName.MatchString(o.Name)

@@ -11,7 +11,7 @@ import (
 	"signalbox/edge/decode"
 )
 
-// The number of values in a 16-bit register, and how many on each side of 0 count as near it.
+// InRegister is the number of values in a 16-bit register. NearZero is how many on each side of 0 count as near it.
 const (
 	InRegister = 1 << 16
 	NearZero   = 3000

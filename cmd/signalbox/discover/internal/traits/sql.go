@@ -12,8 +12,8 @@ import (
 	"signalbox/engine/sql"
 )
 
-// IsCleared reports a string whose latest value ends when a message omits it or sets it to null: a stop reason, a last
-// will among readings, or an alarm.
+// IsCleared reports whether c is a string whose latest value ends when a message omits it or sets it to null. Examples
+// are a stop reason, a last will among readings, and an alarm.
 func IsCleared(s *model.Stream, c *model.Column) bool {
 	wholeMessages := len(s.Drafts) == 1 && s.Drafts[0].Rows == ""
 	if c.Type != "STRING" || c.When != nil || !wholeMessages {
@@ -26,7 +26,8 @@ func IsCleared(s *model.Stream, c *model.Column) bool {
 		return true
 	}
 
-	plug := strings.Count(c.From, ".") > 1 && payload.Opposites("connected", c.Stats.First()) // not a last will
+	// A nested connected or disconnected is the state of a plug, not a last will.
+	plug := strings.Count(c.From, ".") > 1 && payload.Opposites("connected", c.Stats.First())
 	nullable := c.Stats.Nulls > 0 && c.Stats.Count == len(s.Drafts[0].Samples)
 	offline := SaysOnline(c) && len(c.Stats.Distinct) == 1 && vocab.FailedWord.MatchString(c.Stats.First())
 	return nullable || (offline && !plug)
@@ -36,7 +37,7 @@ func IsCleared(s *model.Stream, c *model.Column) bool {
 // about a door does not refresh the temperature.
 const OwnTime = "_time"
 
-// PresentSQL is the condition that a column has a valid value. A probe that sends -127 counts as missing.
+// PresentSQL returns the condition that a column has a valid value. A probe that sends -127 counts as missing.
 func PresentSQL(s *model.Stream, c *model.Column) string {
 	value := sql.QuoteName(c.Name)
 	if c.Type != "STRING" &&
@@ -117,10 +118,10 @@ func numberSQL(c *model.Column) string {
 		return "try_cast(replace(" + name + `, '"', '') AS DOUBLE)`
 	case c.Type == "STRING" && slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
 		return strings.Count(v, ",") > 1
-	}): // lists
+	}): // the values are lists
 		return "try_cast(" + name + " AS DOUBLE)"
 	case c.Type == "STRING":
-		if c.Stats.InUnitOrWords() { // a unit has no quote in it
+		if c.Stats.InUnitOrWords() { // a unit never contains a quote
 			name = "replace(" + name + ", '" + c.Stats.Unit + "', '')"
 		}
 		return "try_cast(replace(" + name + ", ',', '.') AS DOUBLE)"
@@ -130,7 +131,7 @@ func numberSQL(c *model.Column) string {
 	return name
 }
 
-// MaxDecimals is the most that a device measures. More come from floating-point noise or a position.
+// MaxDecimals is the most decimals that a device measures. More come from floating-point noise or a position.
 const MaxDecimals = 4
 
 // Decimals returns the precision of an average: two decimals, or as many as the device writes.
@@ -144,14 +145,15 @@ func Decimals(c *model.Column) int {
 	return min(most, MaxDecimals)
 }
 
-// SaysOnline reports a column with a device's connection state.
+// SaysOnline reports whether c holds a device's connection state.
 func SaysOnline(c *model.Column) bool {
 	return !c.Key && len(c.Stats.Distinct) > 0 && !slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
 		return !payload.Opposites("online", v) && !payload.Opposites("connected", v)
 	})
 }
 
-// InEachMessage reports a value that every message of its topics has, or would have with a fix.
+// InEachMessage reports whether every message of its topics has a value for the named column, or would have one with a
+// GPS fix.
 func InEachMessage(s *model.Stream, name string) bool {
 	for _, t := range s.Drafts {
 		for _, c := range t.Columns {

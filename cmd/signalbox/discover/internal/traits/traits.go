@@ -11,10 +11,10 @@ func Branch(s *model.Stream) string {
 	return s.Drafts[0].Levels[0].Text
 }
 
-// hasNumbers reports a column that has had at least one numeric value.
+// hasNumbers reports whether c has had at least one numeric value.
 func hasNumbers(c *model.Column) bool { return c.Stats.Min <= c.Stats.Max }
 
-// isUnsigned reports a DOUBLE column of non-negative integers.
+// isUnsigned reports whether c is a DOUBLE column of non-negative integers.
 func isUnsigned(c *model.Column) bool {
 	return c.Type == "DOUBLE" && c.Stats.Integers && c.Stats.Min >= 0
 }

@@ -15,7 +15,7 @@ import (
 
 // Most probes are healthy while discover listens, so these rules anticipate how they report failures.
 
-// Positions are latitudes and longitudes that come in pairs.
+// Positions returns the latitudes and longitudes that come in pairs.
 func Positions(s *model.Stream) (out []*model.Column) {
 	for i := range s.Columns {
 		if OtherCoordinate(s, &s.Columns[i]) != nil {
@@ -25,7 +25,7 @@ func Positions(s *model.Stream) (out []*model.Column) {
 	return out
 }
 
-// OtherCoordinate is the longitude of a latitude, or the other way round; nil if there is none.
+// OtherCoordinate returns the longitude of a latitude or the latitude of a longitude, or nil if there is none.
 func OtherCoordinate(s *model.Stream, c *model.Column) *model.Column {
 	prefix, latitude, ok := Coordinate(c)
 	for i := 0; ok && i < len(s.Columns); i++ {
@@ -54,7 +54,8 @@ func IsTemperature(s *model.Stream, c *model.Column) bool {
 			vocab.Temperature.MatchString(QuantityName(s, c)))
 }
 
-// MayBeProbe reports numbers that could be temperatures, and whose name says nothing else: T1, evaporator, value.
+// MayBeProbe reports whether the numbers in c could be temperatures, and its name says nothing else, as with T1,
+// evaporator or value.
 func MayBeProbe(s *model.Stream, c *model.Column) bool {
 	fractional := c.Type == "DOUBLE" && !c.Stats.Integers && hasNumbers(c)
 	inRange := c.Stats.Min > MinProbeDegrees && c.Stats.Max <= maxProbeDegrees && c.Stats.Magnitude() > 1
@@ -68,7 +69,7 @@ func MayBeProbe(s *model.Stream, c *model.Column) bool {
 	return !aboutDevice && !c.IsSetting() && len(s.Measurements()) <= FewMeans
 }
 
-// namesOtherQuantity reports a word for a quantity, property or unit other than temperature.
+// namesOtherQuantity reports whether word names a quantity, property or unit other than temperature.
 func namesOtherQuantity(word string) bool {
 	if len(word) < 2 || vocab.Temperature.MatchString(word) {
 		return false
@@ -77,6 +78,7 @@ func namesOtherQuantity(word string) bool {
 	return quantity || (vocab.PropertyWords()[word] && !vocab.GenericValue.MatchString(word))
 }
 
+// IsClimate reports whether c is a temperature or a humidity.
 func IsClimate(s *model.Stream, c *model.Column) bool {
 	return IsTemperature(s, c) || vocab.Humidity.MatchString(c.Name)
 }
@@ -94,7 +96,7 @@ func QualityCondition(s *model.Stream, value *model.Column) string {
 		}
 		switch name := sql.QuoteName(c.Name); {
 		case c.Key || c == value || !isValidityFlagOf(s, c, value):
-		case strings.HasSuffix(c.Name, "code"): // of OPC UA, where the highest bit says bad
+		case strings.HasSuffix(c.Name, "code"): // in an OPC UA status code, the highest bit means bad
 			if c.Type == "STRING" && (has("0") || has("good")) {
 				return fmt.Sprintf("coalesce(try_cast(%s AS BIGINT) < 2147483648, %[1]s NOT ILIKE 'bad%%', true)", name)
 			}
@@ -112,7 +114,7 @@ func QualityCondition(s *model.Stream, value *model.Column) string {
 		case vocab.LastPart(c.Name) == "fix" && c.Type == "STRING":
 			return "coalesce(" + name + " NOT RLIKE '(?i)^no([^r]|$)|invalid', true)"
 		case c.Name == "gps_status":
-			if has("A") { // as NMEA says it
+			if has("A") { // in NMEA, A means valid and V means void
 				return "coalesce(" + name + " <> 'V', true)"
 			}
 		case c.Type == "BOOLEAN" && (has("true") || !vocab.QualityName.MatchString(c.Name)):
@@ -139,8 +141,8 @@ var (
 )
 
 const (
-	opcGood          = 192 // the quality code of OPC DA
-	tooFewSatellites = 3   // for a 3D fix
+	opcGood          = 192 // the code for good quality in OPC DA
+	tooFewSatellites = 3   // a 3D fix needs more
 
 	minLoopMilliamps, maxLoopMilliamps = 4, 21
 )
@@ -186,7 +188,8 @@ func currentLoopCondition(s *model.Stream, value *model.Column) string {
 	return "coalesce(" + sql.QuoteName(s.Columns[at].Name) + " > 3.6, true)"
 }
 
-// isValidityFlagOf reports a validity flag of a value: it is named after it, or is in the same or an enclosing object.
+// isValidityFlagOf reports whether flag tells if value is valid. It must be named after the value, or be in the same or
+// an enclosing object.
 func isValidityFlagOf(s *model.Stream, flag, value *model.Column) bool {
 	at := strings.LastIndexByte(flag.From, '.') + 1
 	field := flag.From[at:]
@@ -211,7 +214,7 @@ func isValidityFlagOf(s *model.Stream, flag, value *model.Column) bool {
 		return false
 	case match != nil && match[1] != "":
 		return match[1] == vocab.Snake(valuePath) && (match[2] == "valid" || IsClimate(s, value))
-	case vocab.GenericValue.MatchString(valuePath): // of one topic, if several fill the stream
+	case vocab.GenericValue.MatchString(valuePath): // both must come from one topic, if several fill the stream
 		return vocab.QualityName.MatchString(field) &&
 			(flag.Name == vocab.Snake(field) ||
 				slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
@@ -233,7 +236,7 @@ func isValidityFlagOf(s *model.Stream, flag, value *model.Column) bool {
 	return quantity && !vocab.PowerSupply.MatchString(value.Name) && !vocab.Diagnostic.MatchString(value.Name)
 }
 
-// HasBound reports a column that is valid only above payload.Coldest.
+// HasBound reports whether c is valid only above payload.Coldest.
 func HasBound(c *model.Column) bool {
 	return strings.HasSuffix(c.ValidWhen, fmt.Sprint(" > ", payload.Coldest))
 }
@@ -260,7 +263,7 @@ func SQLLeavesOut(text, col string, x float64) bool {
 // PowerOn is the power-on value of a DS18B20, in °C.
 const PowerOn = 85
 
-// LeavesOut reports a sentinel value of a column.
+// LeavesOut reports whether f is certainly a sentinel value of c.
 func LeavesOut(c *model.Column, f float64) bool {
 	return (f != 0 && f == c.Stats.Sentinel) ||
 		slices.ContainsFunc(c.Sentinels, func(o model.Sentinel) bool { return o.Sure && o.Number == f })
