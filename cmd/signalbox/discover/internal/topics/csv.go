@@ -13,7 +13,8 @@ import (
 	"signalbox/edge/decode"
 )
 
-// nameSeparator returns the separator of payloads that start with a device name, or "": shed:open, Kitchen ON.
+// nameSeparator returns the separator of payloads that start with a device name, such as shed:open or Kitchen ON. It
+// returns "" for other payloads.
 func nameSeparator(list []payload.Sample) string {
 	const maxParts = 4
 	phrase := func(p string) bool { return strings.ContainsAny(strings.TrimSpace(p), " \"\n") }
@@ -50,7 +51,8 @@ func nameSeparator(list []payload.Sample) string {
 	return ""
 }
 
-// isProse reports a word that is neither a state nor a number: Minor Delays is no device.
+// isProse reports whether word is neither a state nor a number. In "Minor Delays", the first word is therefore not a
+// device.
 func isProse(word string) bool {
 	return !payload.Opposites(word, word) && !vocab.OneNumber.MatchString(word)
 }
@@ -93,9 +95,10 @@ func (a *grouper) dropShortLines(g *model.Group) {
 		model.EdgeFile)
 }
 
-// haveShiftedValues reports values missing mid-line: each short line ends like the previous full line, at an earlier index.
+// haveShiftedValues reports whether values are missing in the middle of lines. Each short line then ends like the
+// previous full line, but at an earlier index.
 func haveShiftedValues(list []payload.Sample, full int) (shifted bool) {
-	before := map[string][]decode.Value{} // by topic
+	before := map[string][]decode.Value{} // the last full line, by topic
 	for _, s := range list {
 		for _, d := range s.Docs {
 			line := before[s.Topic]

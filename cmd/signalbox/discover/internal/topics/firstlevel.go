@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	minSiblings        = 3   // similar first levels that are devices whatever their names
-	minPrefix          = 3   // length of a meaningful common prefix
-	minTopicSimilarity = 0.6 // share of common topics in similar subtrees
+	minSiblings        = 3   // this many similar first levels are devices, whatever their names
+	minPrefix          = 3   // the shortest common prefix that is meaningful
+	minTopicSimilarity = 0.6 // the share of topics that similar subtrees have in common
 )
 
 // firstLevelMayVary reports whether the first topic level may be a wildcard. It needs more evidence than other levels,
@@ -27,7 +27,7 @@ func (a *grouper) firstLevelMayVary(set []*Node) bool {
 		}
 	}
 
-	if len(set[0].children) == 0 { // freezer1, freezer2
+	if len(set[0].children) == 0 { // such as freezer1 and freezer2
 		names := make([]string, len(set))
 		for i, n := range set {
 			names[i] = n.Text
@@ -47,8 +47,8 @@ func (a *grouper) firstLevelMayVary(set []*Node) bool {
 	return samePayloads || similarSubtrees(set)
 }
 
-// shareMeasurements reports topics of one level whose messages have three measurements in common: one has no more
-// than these, or their names differ only by a number.
+// shareMeasurements reports whether the messages of single-level topics have at least three measurements in common. In
+// addition, one topic must have no other fields, or their names must differ only by a number.
 func shareMeasurements(set []*Node) bool {
 	common := maps.Clone(allKeys(set[0].shapes()))
 	for _, n := range set {
@@ -63,8 +63,8 @@ func shareMeasurements(set []*Node) bool {
 		(numbered || slices.ContainsFunc(set, func(n *Node) bool { return len(allKeys(n.shapes())) == len(common) }))
 }
 
-// sameMeasurements reports names that have the same topics, where these or their fields say what is measured:
-// kitchen/temperature.
+// sameMeasurements reports whether the nodes have the same topics, and these or their fields say what is measured, as
+// in kitchen/temperature.
 func sameMeasurements(set []*Node) bool {
 	first := set[0]
 	named := vocab.AnyNamesQuantity(first.fields()) ||
@@ -78,7 +78,7 @@ func sameMeasurements(set []*Node) bool {
 		})
 }
 
-// sameLineProtocolTopics reports names with line protocol on the same topics below them.
+// sameLineProtocolTopics reports whether the nodes have the same topics below them, all with line protocol.
 func sameLineProtocolTopics(set []*Node) bool {
 	var lines func(n *Node) bool
 	lines = func(n *Node) bool {
@@ -88,8 +88,8 @@ func sameLineProtocolTopics(set []*Node) bool {
 	return !slices.ContainsFunc(set, func(n *Node) bool { return !lines(n) || !sameTopics(set[0].shapes(), n.shapes()) })
 }
 
-// similarSubtrees reports names that share most of their topics, at least four. Fewer suffice with a common prefix:
-// battery_house, battery_bow.
+// similarSubtrees reports whether the nodes share most of their topics, and at least four. Fewer suffice if their names
+// have a common prefix, as battery_house and battery_bow do.
 func similarSubtrees(set []*Node) bool {
 	var names []string
 	for _, n := range set {
@@ -108,7 +108,7 @@ func similarSubtrees(set []*Node) bool {
 	})
 }
 
-// topicPaths are the topics below a node.
+// topicPaths returns the relative paths of the topics below a node.
 func topicPaths(n *Node) map[string]bool {
 	out := map[string]bool{}
 	for path := range n.shapes() {
@@ -117,7 +117,8 @@ func topicPaths(n *Node) map[string]bool {
 	return out
 }
 
-// sameMessages reports names below which each message has the same fields, two or more: kueche/klima, bad/klima.
+// sameMessages reports whether the messages below the nodes have the same two or more fields, as with kueche/klima and
+// bad/klima.
 func sameMessages(set []*Node) bool {
 	first := allKeys(set[0].shapes())
 	distinctive := !first["/+"] || (len(first) > 3 && !first["/+0"])
@@ -126,8 +127,8 @@ func sameMessages(set []*Node) bool {
 	})
 }
 
-// distinctiveTopics reports names with the same topics, where there are at least three or they have at least two
-// fixed levels. Nothing else on a broker will match them.
+// distinctiveTopics reports whether the nodes have the same topics, and there are at least three of these or they have
+// at least two fixed levels. Nothing else on a broker will match them.
 func distinctiveTopics(set []*Node) bool {
 	shapes := set[0].shapes()
 	for path := range shapes {

@@ -15,6 +15,7 @@ import (
 	"signalbox/edge/recording"
 )
 
+// skip records messages that get no mapping, with one entry per topic and reason.
 func (a *grouper) skip(u model.Unread) {
 	for i := range a.Unread {
 		if a.Unread[i].Topic == u.Topic && a.Unread[i].Why == u.Why {
@@ -29,7 +30,7 @@ func (a *grouper) skip(u model.Unread) {
 func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 	root := &Node{}
 	a.findFirstLevelDevices(messages)
-	ofProduct := map[string]bool{} // by topic: its last level names a value of a known product
+	ofProduct := map[string]bool{} // by topic: whether its last level names a value of a known product
 	for _, s := range messages {
 		m := s.Message
 		levels, d := a.knownLevels(m.Topic)
@@ -76,7 +77,7 @@ func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 		for _, g := range a.splitByFormat(&model.Group{Levels: levels, Samples: n.samples, Profile: d}) {
 			key := model.TopicFilter(levels) + "\x00" + g.Format.Name + g.Format.Packed + g.Format.Message +
 				g.Format.Separator + g.Format.Encoding + fmt.Sprint(g.Shared, g.Format.List)
-			if existing := byFilter[key]; existing != nil { // names in one place that look different
+			if existing := byFilter[key]; existing != nil { // these names look different, but are at the same level
 				existing.Samples = append(existing.Samples, g.Samples...)
 				for i := range existing.Levels {
 					existing.Levels[i].Names = append(existing.Levels[i].Names, levels[i].Names...)
@@ -91,7 +92,8 @@ func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 	return mergeSlashedNames(splitProtobufTypes(out))
 }
 
-// mergeSlashedNames merges groups with the same messages at different topic depths: device names may contain slashes.
+// mergeSlashedNames merges groups with the same messages at different topic depths, because device names may contain
+// slashes.
 func mergeSlashedNames(list []*model.Group) (out []*model.Group) {
 	for _, g := range list {
 		i := slices.IndexFunc(out, func(o *model.Group) bool { return differOnlyInDepth(o, g) })
@@ -118,7 +120,7 @@ func mergeSlashedNames(list []*model.Group) (out []*model.Group) {
 	return out
 }
 
-// differOnlyInDepth reports groups that differ only in their number of topic levels.
+// differOnlyInDepth reports whether two groups differ only in their number of topic levels.
 func differOnlyInDepth(g *model.Group, o *model.Group) bool {
 	sameDepth := len(g.Levels) == len(o.Levels) && !g.Levels[len(g.Levels)-1].Rest
 	if sameDepth || g.Format != o.Format || g.Profile != o.Profile {
@@ -129,11 +131,13 @@ func differOnlyInDepth(g *model.Group, o *model.Group) bool {
 		return false
 	}
 
-	if n := model.CommonLevels(g.Levels, o.Levels); n == 0 || n == min(len(g.Levels), len(o.Levels)) { // one would have no name
+	// The topics need a common prefix, and each needs a level after it, or one of them would have no name.
+	if n := model.CommonLevels(g.Levels, o.Levels); n == 0 || n == min(len(g.Levels), len(o.Levels)) {
 		return false
 	}
+	// A topic that extends the other is a reply to it, such as update/accepted.
 	if short := min(len(g.Levels), len(o.Levels)); !g.Levels[short-1].Variable &&
-		model.TopicFilter(g.Levels[:short]) == model.TopicFilter(o.Levels[:short]) { // an answer to it: update/accepted
+		model.TopicFilter(g.Levels[:short]) == model.TopicFilter(o.Levels[:short]) {
 		return false
 	}
 
@@ -186,7 +190,7 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	if at := slices.IndexFunc(g.Samples, func(s payload.Sample) bool {
 		return s.Format.Name == "pairs" && s.Format.Separator != ""
 	}); at >= 0 {
-		for i, s := range g.Samples { // one pair has no separator
+		for i, s := range g.Samples { // a payload with a single pair has no separator
 			if separator := g.Samples[at].Format.Separator; s.Format.Name != "json" &&
 				vocab.Pair.MatchString(strings.TrimRight(string(s.Payload), separator)) && s.Format.Separator == "" {
 				g.Samples[i] = s.As("pairs", separator)
@@ -225,12 +229,12 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	part.Samples = text
 	if sameFormat := slices.DeleteFunc(slices.Clone(text), func(s payload.Sample) bool {
 		return s.Format != part.Format
-	}); part.Format.Name == "pairs" && len(sameFormat)*4 >= len(text)*3 { // beside a greeting at the start
+	}); part.Format.Name == "pairs" && len(sameFormat)*4 >= len(text)*3 { // the others are greetings at startup
 		part.Samples = sameFormat
 		textFormats = nil
 	}
 
-	mixed := len(textFormats) > 1 // sometimes a value, sometimes a sentence with commas
+	mixed := len(textFormats) > 1 // the payload is sometimes a value, and sometimes a sentence with commas
 	wordAmongJSON := false
 	if len(out) > 0 {
 		wordAmongJSON = out[0].Format.Name != "json" || mixed || !hasSeveralValues(&part)
@@ -255,7 +259,7 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	if part.Format.Name == "csv" && !part.Format.Header && part.LineLength() == 0 {
 		a.dropShortLines(&part)
 	}
-	if wordAmongJSON { // a word among JSON messages: read as JSON, so that the others are not taken for it
+	if wordAmongJSON { // read a word among JSON messages as JSON, so that the others are not taken for it
 		part.Shared = true
 		part.Format.Name = "json"
 	}
@@ -263,7 +267,7 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	return append(out, &part)
 }
 
-// onlyLooksLikeCSV reports sentences, or numbers with a decimal comma, that were parsed as CSV.
+// onlyLooksLikeCSV reports whether the group holds sentences, or numbers with a decimal comma, that were parsed as CSV.
 func onlyLooksLikeCSV(g *model.Group) bool {
 	if g.Format.Name != "csv" {
 		return false
@@ -271,11 +275,13 @@ func onlyLooksLikeCSV(g *model.Group) bool {
 	return (g.Format.Separator == " " && g.LineLength() == 0) || model.HaveDecimalComma(payloadTexts(g))
 }
 
-// hasSeveralValues reports text that holds readings rather than a greeting: pairs, CSV or lines with changing numbers.
+// hasSeveralValues reports whether a group of text payloads holds readings rather than a greeting. Readings are pairs,
+// CSV or lines with changing numbers.
 func hasSeveralValues(g *model.Group) bool {
 	first := string(g.Samples[0].Payload)
+	// A fallback mapping never gets multi-line text with one of the characters below.
 	several := g.Format.Name != "text" ||
-		(strings.Contains(strings.TrimSpace(first), "\n") && !strings.ContainsAny(first, "[<=;")) // which no fallback gets
+		(strings.Contains(strings.TrimSpace(first), "\n") && !strings.ContainsAny(first, "[<=;"))
 	return several && slices.ContainsFunc(payloadTexts(g), func(text string) bool {
 		return vocab.DigitsOf(text) != vocab.DigitsOf(first)
 	})
@@ -322,7 +328,8 @@ func Forms(list []payload.Sample) (out []payload.Format) {
 	return out
 }
 
-// namesValue reports a topic whose last level is a value name of a known product, and so not a device.
+// namesValue reports whether the last level of a message's topic names a value of a known product, and so is not a
+// device.
 func namesValue(m *recording.Message) bool {
 	last := m.Topic[strings.LastIndexByte(m.Topic, '/')+1:]
 	return slices.ContainsFunc(catalog.Profiles(), func(p catalog.Profile) bool {
@@ -345,7 +352,7 @@ func splitProtobufTypes(list []*model.Group) (out []*model.Group) {
 		}
 
 		byFilter := map[string]*model.Group{}
-		for _, s := range g.Samples { // one by one, its names become fixed levels
+		for _, s := range g.Samples { // fix its levels one by one, until the pattern matches no other type
 			levels := slices.Clone(g.Levels)
 			parts := strings.Split(s.Topic, "/")
 			for i := 0; i < len(levels) && !levels[i].Rest && slices.ContainsFunc(others, func(o *model.Group) bool {

@@ -13,7 +13,7 @@ import (
 // minHexAddress is the length from which a name that starts with hex letters may be an address.
 const minHexAddress = 8
 
-// nameLevels names the variable levels of a topic. plain says that its messages have one value each.
+// nameLevels names the variable levels of a topic. plain means that its messages have one value each.
 func nameLevels(levels []model.Level, plain bool) {
 	var taken []string
 	last := -1
@@ -22,7 +22,8 @@ func nameLevels(levels []model.Level, plain bool) {
 		if single := l.Variable && !l.Rest; single && (last < 0 || !slices.ContainsFunc(l.Names, number)) {
 			last = i
 		}
-		if slices.Contains(taken, l.Name) && l.Name != model.AnyLevel { // a shorter topic gave it to the level before
+		// A shorter topic may have given this name to an earlier level.
+		if slices.Contains(taken, l.Name) && l.Name != model.AnyLevel {
 			levels[slices.IndexFunc(levels, func(o model.Level) bool { return o.Name == l.Name })].Name = ""
 		} else if l.Name != "" {
 			taken = append(taken, l.Name)
@@ -36,11 +37,12 @@ func nameLevels(levels []model.Level, plain bool) {
 		}
 		if !slices.ContainsFunc(l.Names, func(n string) bool {
 			return !vocab.DateOnly.MatchString(n) || !strings.ContainsAny(n, "-.")
-		}) { // a day is no device
+		}) { // a date is not a device
 			l.Name = model.AnyLevel
 			continue
 		}
-		if !slices.ContainsFunc(l.Names, func(n string) bool { return !strings.HasPrefix(n, "?") }) { // nor is a query: ?msgid=318
+		// Neither is a query, such as ?msgid=318.
+		if !slices.ContainsFunc(l.Names, func(n string) bool { return !strings.HasPrefix(n, "?") }) {
 			l.Name = model.AnyLevel
 			continue
 		}
@@ -59,7 +61,7 @@ func nameLevels(levels []model.Level, plain bool) {
 		afterUserWord := i > 0 && levels[i-1].UserSet && vocab.Letters.MatchString(before)
 
 		switch {
-		case hasStem && !address: // freezer1, freezer2
+		case hasStem && !address: // such as freezer1 and freezer2
 			name = vocab.Snake(stem)
 		case afterThing && !plain && numbers:
 			name = vocab.Snake(before)

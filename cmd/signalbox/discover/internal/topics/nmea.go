@@ -12,8 +12,8 @@ import (
 	"signalbox/edge/decode"
 )
 
-// asNMEA parses a group as NMEA sentences, which a vehicle's router may forward from its GPS. It returns nil for
-// others.
+// asNMEA parses a group as NMEA sentences, which a vehicle's router may forward from its GPS. It returns nil if the
+// group has another format.
 func asNMEA(g *model.Group) *model.Group {
 	if !slices.ContainsFunc(g.Samples, func(s payload.Sample) bool { return bytes.HasPrefix(s.Payload, []byte("$")) }) {
 		return nil
@@ -36,13 +36,13 @@ func asNMEA(g *model.Group) *model.Group {
 		}
 	}
 
-	if out.Samples == nil || read*4 < len(g.Samples)*3 { // a serial line may corrupt some
+	if out.Samples == nil || read*4 < len(g.Samples)*3 { // a serial line may corrupt some sentences
 		return nil
 	}
 	return &out
 }
 
-// noteSentences reports the NMEA sentences that get no columns.
+// noteSentences adds a finding about the NMEA sentences that get no columns.
 func (a *grouper) noteSentences(g *model.Group) {
 	var names []string
 	for _, text := range payloadTexts(g) {
@@ -63,7 +63,7 @@ func (a *grouper) noteSentences(g *model.Group) {
 	}
 }
 
-// wildcardSentenceLevel merges topics that end with their sentence name: bus/7/GPRMC, bus/7/gga.
+// wildcardSentenceLevel merges topics that end with their sentence name, such as bus/7/GPRMC and bus/7/gga.
 func wildcardSentenceLevel(levels []model.Level, payload []byte) {
 	last := &levels[len(levels)-1]
 	start := string(payload[:min(len(payload), len("$GPRMC"))])

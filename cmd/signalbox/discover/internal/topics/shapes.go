@@ -15,13 +15,14 @@ import (
 
 // shape summarizes the structure of messages. It shows whether topic levels name devices or measurements.
 type shape struct {
-	Keys  map[string]bool // JSON fields, except ubiquitous ones
-	plain *payload.Stats  // set for single-value messages
-	unit  string          // from a field beside that value
+	Keys  map[string]bool // the JSON fields, except ubiquitous ones
+	plain *payload.Stats  // the values of single-value messages, or nil if there are none
+	unit  string          // the unit from a field beside such a value
 
-	numbers map[string]bool // fields that hold measurements
+	numbers map[string]bool // the fields that hold measurements
 }
 
+// ShapeOf summarizes the first shapeSamples messages in list.
 func ShapeOf(list []payload.Sample) *shape {
 	s := &shape{}
 	for _, m := range list[:min(len(list), shapeSamples)] {
@@ -64,14 +65,14 @@ func collectNumericFields(v *decode.Value, out map[string]bool) {
 	}
 }
 
-// disjointMeasurements reports two shapes that both have measurements, but none in common. Separate streams are
+// disjointMeasurements reports whether two shapes both have measurements, but none in common. Separate streams are
 // correct for them, whether they come from one device or two.
 func disjointMeasurements(s, t *shape) bool {
 	_, common := vocab.Similarity(s.numbers, t.numbers)
 	return len(s.numbers) > 0 && len(t.numbers) > 0 && common == 0
 }
 
-// fewCommonMeasurements reports single-topic subtrees that share few measurements, such as weather and water.
+// fewCommonMeasurements reports whether two single-topic subtrees share few measurements, as weather and water do.
 func fewCommonMeasurements(s, t map[string]*shape) bool {
 	const minMeasurements, fewInCommon = 4, 0.25
 	if len(s) != 1 || len(t) != 1 {
@@ -87,18 +88,20 @@ func fewCommonMeasurements(s, t map[string]*shape) bool {
 	return false
 }
 
-// sameFields reports messages with similar fields. CSV lines always look alike, so they count only for related topics.
+// sameFields reports whether two sets of fields are similar. CSV lines always look alike, so they count only for
+// related topics.
 func sameFields(x, y map[string]bool, related bool) bool {
 	share, _ := vocab.Similarity(x, y)
 	return share >= halfOfFields && (related || !x["/+"])
 }
 
-// groupsDevices reports a word with an ID or several names below it.
+// groupsDevices reports whether n is a word with an ID or several names below it.
 func (n *Node) groupsDevices() bool {
 	return !n.isID() && (len(n.children) > 1 || slices.ContainsFunc(n.children, (*Node).isID))
 }
 
-// differentKinds reports two words for different kinds of device, or whose devices share no measurement and no name.
+// differentKinds reports whether x and y are words for different kinds of device, or their devices share no measurement
+// and no name.
 func differentKinds(x, y *Node) bool {
 	if !x.groupsDevices() || !y.groupsDevices() {
 		return false
@@ -119,7 +122,8 @@ func differentKinds(x, y *Node) bool {
 	return disjointMeasurements(x.measured(), y.measured())
 }
 
-// hasOwnNumbering reports a word for a thing with small numbers below it: silo/1 is not pump/1.
+// hasOwnNumbering reports whether n is a word for a thing with small numbers below it. Each such thing has its own
+// numbers, so silo/1 is not pump/1.
 func (n *Node) hasOwnNumbering() bool {
 	unknown := !vocab.IsKnownWord(n.Text) && !n.IsOfProgram() && !vocab.NamesQuantity(n.Text)
 	thing := unknown || vocab.ActuatorName.MatchString(n.Text) || vocab.KindName.MatchString(n.Text)
@@ -148,7 +152,8 @@ func (n *Node) measured() *shape {
 	return all
 }
 
-// disjointMessages reports two words whose devices send no field in common: boilers/b1 and meters/m1.
+// disjointMessages reports whether x and y are words whose devices send no field in common, as with boilers/b1 and
+// meters/m1.
 func disjointMessages(x, y *Node, path string) bool {
 	s, t := x.shapes()[path].Keys, y.shapes()[path].Keys
 	_, common := vocab.Similarity(s, t)
@@ -160,12 +165,12 @@ func disjointMessages(x, y *Node, path string) bool {
 	return common == 0 && devices && neitherIsID(x, y)
 }
 
-// sameLayout reports subtrees with the same topics and fields.
+// sameLayout reports whether two subtrees have the same topics and fields.
 func sameLayout(x, y *Node) bool {
 	return sameTopics(x.shapes(), y.shapes()) && maps.Equal(allKeys(x.shapes()), allKeys(y.shapes()))
 }
 
-// sameTopics reports subtrees with the same topics.
+// sameTopics reports whether two subtrees have the same topics.
 func sameTopics(s, t map[string]*shape) bool {
 	return len(s) == len(t) && !slices.ContainsFunc(slices.Collect(maps.Keys(s)), func(path string) bool {
 		return t[path] == nil
@@ -214,7 +219,7 @@ func (s *shape) quantity() string {
 	return cmp.Or(model.Quantities[unit], unit)
 }
 
-// unitsDiffer reports subtrees whose values have units, and never the same.
+// unitsDiffer reports whether the values of two subtrees have units, and never those of the same quantity.
 func unitsDiffer(s, t map[string]*shape) (differ bool) {
 	for path, x := range s {
 		if y := t[path]; y != nil && x.quantity() != "" && y.quantity() != "" {

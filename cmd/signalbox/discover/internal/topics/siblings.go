@@ -11,7 +11,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// neverAlike reports siblings whose names or units rule out that they are devices of one kind.
+// neverAlike reports whether the names or units of two siblings rule out that they are devices of one kind.
 func neverAlike(x, y *Node) bool {
 	either := func(p vocab.Pattern) bool { return p.MatchString(x.Text) || p.MatchString(y.Text) }
 	switch {
@@ -27,7 +27,7 @@ func neverAlike(x, y *Node) bool {
 	return x.isProgramLevelUnlike(y) || y.isProgramLevelUnlike(x) || differentKinds(x, y)
 }
 
-// areTwins reports siblings with the same topics and related names, whatever the names mean.
+// areTwins reports whether two siblings have the same topics and related names, whatever the names mean.
 func areTwins(x, y *Node) bool {
 	s := x.shapes()
 	t := y.shapes()
@@ -39,7 +39,8 @@ func areTwins(x, y *Node) bool {
 	return related || (len(s) > 2 && vocab.LastPart(x.Text) == vocab.LastPart(y.Text))
 }
 
-// areNumberedDevices reports siblings that differ only by a number and are parts or have measurements of their own.
+// areNumberedDevices reports whether two siblings differ only by a number, and are parts or have measurements of their
+// own.
 func areNumberedDevices(x, y *Node) bool {
 	if !vocab.SameStem(x.Text, y.Text) {
 		return false
@@ -60,7 +61,7 @@ func (a *grouper) alike(n, x, y *Node) bool {
 	case one != nil && other != nil:
 		measured := vocab.IsMeasured(n.Text) && (!underSeveralParents || isCoreQuantity(n.Text))
 		return a.alikeMessages(x, y, one, other, measured || (n.Quantity && !underSeveralParents))
-	case underSeveralParents && neitherIsID(x, y) && !sameTopics(s, t): // parts of one device
+	case underSeveralParents && neitherIsID(x, y) && !sameTopics(s, t): // they are parts of one device
 		return false
 	case areTwins(x, y):
 		return true
@@ -91,7 +92,7 @@ func (a *grouper) alike(n, x, y *Node) bool {
 	}
 
 	m := measurementTopics(s)
-	// kitchen/fridge/power, hall/lamp/power
+	// Topics such as kitchen/fridge/power and hall/lamp/power end in the same measurements.
 	givenNames := !vocab.IsKnownWord(x.Text) && !vocab.IsKnownWord(y.Text)
 	return givenNames && len(m) > 0 && maps.Equal(m, measurementTopics(t))
 }
@@ -99,13 +100,14 @@ func (a *grouper) alike(n, x, y *Node) bool {
 // manyFields is how many equal fields make two messages of one kind, whatever their topics are called.
 const manyFields = 6
 
-// alikeMessages compares siblings with one shape each. measured says that the parent is a quantity: temperature/cellar.
+// alikeMessages compares siblings with one shape each. measured means that the parent is a quantity, as in
+// temperature/cellar.
 func (a *grouper) alikeMessages(x, y *Node, s, t *shape, measured bool) bool {
 	plain := s.plain != nil && t.plain != nil
 	if plain && x.parents < 2 {
 		things := vocab.EndsInThing(x.Text) && vocab.EndsInThing(y.Text) && y.parents < 2
 		if things && s.plain.ColumnType("") == t.plain.ColumnType("") && s.plain.ColumnType("") != "DOUBLE" {
-			return true // front_door and bath_window
+			return true // such as front_door and bath_window
 		}
 		if sameTextLayout(s.plain.First(), t.plain.First()) && !vocab.HasMeasurement(x.Text) {
 			return true
@@ -113,12 +115,14 @@ func (a *grouper) alikeMessages(x, y *Node, s, t *shape, measured bool) bool {
 	}
 
 	first := model.FirstWord(x.Text)
-	sameQuantity := first == model.FirstWord(y.Text) && vocab.CoreQuantity.MatchString(first) // tempAct and tempSet
+	// Names such as tempAct and tempSet start with the same quantity.
+	sameQuantity := first == model.FirstWord(y.Text) && vocab.CoreQuantity.MatchString(first)
 	if vocab.IsKnownWord(x.Text) || vocab.IsKnownWord(y.Text) || sameQuantity {
 		return alikeKnownWords(x, y, s, t)
 	}
 
-	mayBeDevices := !bothUnderSeveralParents(x, y) || vocab.SameStem(x.Text, y.Text) // what every device has is a measurement
+	// A level that every device has is a measurement.
+	mayBeDevices := !bothUnderSeveralParents(x, y) || vocab.SameStem(x.Text, y.Text)
 	switch ids := x.isID() && y.isID() && mayBeDevices; {
 	case neitherIsID(x, y) && disjointMeasurements(s, t):
 		return false
@@ -128,7 +132,7 @@ func (a *grouper) alikeMessages(x, y *Node, s, t *shape, measured bool) bool {
 		return ids || alikeValues(x, y, s.plain, t.plain, measured)
 	}
 
-	opaque := func(s *shape) bool { return s.plain == nil && s.Keys == nil } // line protocol, or unreadable
+	opaque := func(s *shape) bool { return s.plain == nil && s.Keys == nil } // it is line protocol, or unreadable
 	return opaque(s) && opaque(t)
 }
 
@@ -136,7 +140,7 @@ func (a *grouper) alikeMessages(x, y *Node, s, t *shape, measured bool) bool {
 // door2, lamp and fan, but not temperature and humidity.
 func alikeKnownWords(x, y *Node, s, t *shape) bool {
 	share, common := vocab.Similarity(s.Keys, t.Keys)
-	if vocab.MeasureIn(x.Text) != vocab.MeasureIn(y.Text) { // power_delivered and voltage_l1
+	if vocab.MeasureIn(x.Text) != vocab.MeasureIn(y.Text) { // such as power_delivered and voltage_l1
 		return false
 	}
 
@@ -157,12 +161,13 @@ func alikeKnownWords(x, y *Node, s, t *shape) bool {
 	return share >= mostFields && (series || actuators)
 }
 
-// alikeObjects compares siblings whose messages have fields. ids says that both are named like device IDs.
+// alikeObjects compares siblings whose messages have fields. ids means that both are named like device IDs.
 func alikeObjects(x, y *Node, s, t *shape, ids bool) bool {
 	const someFields = 0.2
 	sharedWords := max(x.parents, y.parents) > 1 && neitherIsID(x, y)
 	share, _ := vocab.Similarity(s.numbers, t.numbers)
-	if sharedWords && share < halfOfFields && len(s.numbers)+len(t.numbers) > 0 { // live and end, of each charger
+	// Words that every device has, such as live and end below each charger, are kinds of message.
+	if sharedWords && share < halfOfFields && len(s.numbers)+len(t.numbers) > 0 {
 		return false
 	}
 	if s.Keys["/+0"] && !ids && bothUnderSeveralParents(x, y) { // lists that every device has are values
@@ -190,10 +195,10 @@ func alikeValues(x, y *Node, p, q *payload.Stats, measured bool) bool {
 		})
 	}
 
-	if vocab.MeasureIn(x.Text) != vocab.MeasureIn(y.Text) { // wind/speedApparent and wind/angleApparent
+	if vocab.MeasureIn(x.Text) != vocab.MeasureIn(y.Text) { // such as wind/speedApparent and wind/angleApparent
 		return false
 	}
-	if measured { // water/cold and water/hot, of each flat
+	if measured { // but water/cold and water/hot of each flat are not devices
 		return !bothUnderSeveralParents(x, y) || !vocab.SideName.MatchString(x.Text) || !vocab.SideName.MatchString(y.Text)
 	}
 

@@ -31,8 +31,9 @@ func (n *Node) hasFirstDevice(levels []model.Level, k *Node) bool {
 	return n.Text != "" && k.isUserChosenName(n.Text) && !slices.ContainsFunc(k.children, (*Node).mayNameDeviceBelow)
 }
 
-// isUserChosenName reports a name that has a place, ends in a letter, or follows a kind of device: deye/garage,
-// pdu/rack-a, door/back. Another word may as well be the kind, or a part: home/heat_pump, generator/engine.
+// isUserChosenName reports whether the level contains a place, ends in a single letter, or follows a kind of device, as
+// in deye/garage, pdu/rack-a or door/back. Any other word may as well be the kind or a part, as in home/heat_pump or
+// generator/engine.
 func (n *Node) isUserChosenName(above string) bool {
 	kind := strings.TrimSuffix(strings.ToLower(above), "s")
 	if vocab.ActuatorName.MatchString(kind) && vocab.SideName.MatchString(n.Text) {
@@ -45,7 +46,7 @@ func (n *Node) isUserChosenName(above string) bool {
 	return n.IsGivenName() && specific
 }
 
-// isDeviceLeaf reports a level whose messages have several values, so that it names a device, not a measurement.
+// isDeviceLeaf reports whether the level's messages have several values, so that it names a device, not a measurement.
 func (n *Node) isDeviceLeaf() bool {
 	s := n.shapes()[""]
 	objects := s != nil && s.Keys != nil
@@ -53,7 +54,7 @@ func (n *Node) isDeviceLeaf() bool {
 	return objects && !generic && !n.isGateway()
 }
 
-// isGateway reports a topic whose devices are identified in the payload.
+// isGateway reports whether n is a topic whose devices are identified in the payload.
 func (n *Node) isGateway() bool {
 	root := payload.FieldOf(n.samples)
 	devices, _ := model.FieldDevices(root)
@@ -63,7 +64,8 @@ func (n *Node) isGateway() bool {
 	})
 }
 
-// mayNameDeviceBelow reports that a device may be named here or further down, in the topic or in the message.
+// mayNameDeviceBelow reports whether a device may be named at this level or further down, in the topic or in the
+// message.
 func (n *Node) mayNameDeviceBelow() bool {
 	listed := func(k *payload.Field) bool { return len(k.Arrays) > 0 }
 	inMessage := len(n.samples) > 0 && (n.isGateway() || slices.ContainsFunc(payload.FieldOf(n.samples).Children, listed))
@@ -71,28 +73,30 @@ func (n *Node) mayNameDeviceBelow() bool {
 	return inTopic || inMessage || slices.ContainsFunc(n.children, (*Node).mayNameDeviceBelow)
 }
 
-// areMeasurementParts reports words below a measurement that has a value itself: energy/delivery below energy.
+// areMeasurementParts reports whether set has only words below a measurement that has a value itself, such as
+// energy/delivery below energy.
 func (n *Node) areMeasurementParts(set []*Node) bool {
 	own := n.shapes()[""]
 	measurement := own != nil && own.plain != nil && n.Level.NamesQuantity()
 	return measurement && !slices.ContainsFunc(set, func(k *Node) bool { return k.isID() || !k.hasValue() })
 }
 
-// isNumberedMeasurement reports a single-value topic that is a measurement despite its number: hc1_mode beside flow_temp.
+// isNumberedMeasurement reports whether child k is a single-value topic that is a measurement despite its number, such
+// as hc1_mode beside flow_temp.
 func (n *Node) isNumberedMeasurement(k *Node) bool {
 	named := vocab.NamesQuantity(k.Text) ||
 		(!vocab.NumberedPart.MatchString(k.Text) && vocab.PropertyOf(traits.DigitRun.ReplaceAllString(k.Text, "")) != "")
 	return k.hasValue() && named && n.hasMeasurementOutside([]*Node{k})
 }
 
-// IsOfProgram reports a name that a program gives to a kind of message, or to itself.
+// IsOfProgram reports whether the level is a name that a program gives to a kind of message, or to itself.
 func (n *Node) IsOfProgram() bool {
 	name := vocab.Snake(n.Text)
 	return vocab.ProgramWords()[name] || vocab.ProgramWords()[vocab.Singular(name)]
 }
 
-// isProgramLevelUnlike reports a program's level that is not a device like its sibling o. Two devices would have identical
-// messages or a common measurement: a control room has a thermometer too.
+// isProgramLevelUnlike reports whether n is a program's level, and not a device like its sibling o. Two devices would
+// have identical messages or a common measurement, as a room named control has a thermometer too.
 func (n *Node) isProgramLevelUnlike(o *Node) bool {
 	if !n.IsOfProgram() || n.hasValue() {
 		return false
@@ -100,7 +104,7 @@ func (n *Node) isProgramLevelUnlike(o *Node) bool {
 	return (vocab.NeverPlace.MatchString(n.Text) || !n.sharesMeasurementWith(o)) && !sameLayout(n, o)
 }
 
-// sharesMeasurementWith reports a measurement topic or field that both subtrees have.
+// sharesMeasurementWith reports whether both subtrees have the same measurement topic or field.
 func (n *Node) sharesMeasurementWith(o *Node) bool {
 	measured := func(path string) bool { return !vocab.AnySenderTerm.MatchString(vocab.LastPart(vocab.Snake(path))) }
 	for path, mine := range n.shapes() {
@@ -117,7 +121,7 @@ func (n *Node) sharesMeasurementWith(o *Node) bool {
 	return false
 }
 
-// namesProperties reports topics whose names say what their values are, while nothing below them does.
+// namesProperties reports whether the names of the topics say what their values are, while nothing below them does.
 func namesProperties(set []*Node) bool {
 	var names []string
 	for _, n := range set {

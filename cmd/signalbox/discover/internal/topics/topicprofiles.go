@@ -15,7 +15,7 @@ import (
 const skipDescription = "device metadata, not readings"
 
 // knownLevels returns a topic's levels from an existing mapping, the user's patterns or a profile. A first level that a
-// profile knows as a device is one in all its topics.
+// profile knows as a device is a device in all its topics.
 func (a *grouper) knownLevels(topic string) ([]model.Level, *catalog.TopicProfile) {
 	if old := a.existingLevels(topic); old != nil {
 		return old, nil
@@ -34,7 +34,7 @@ func (a *grouper) knownLevels(topic string) ([]model.Level, *catalog.TopicProfil
 	return l, d
 }
 
-// findFirstLevelDevices remembers the devices that are first levels of topics.
+// findFirstLevelDevices records the first topic levels that a profile knows as devices.
 func (a *grouper) findFirstLevelDevices(messages []payload.Sample) {
 	a.firstLevelDevices = map[string]*catalog.TopicProfile{}
 	for i := range messages {
@@ -45,10 +45,11 @@ func (a *grouper) findFirstLevelDevices(messages []payload.Sample) {
 	}
 }
 
-// metaTopics is for what conventions such as that of Wiren Board write below a value: its type, its unit.
+// metaTopics is the profile for the topics below a value in which conventions such as Wiren Board's give its type or
+// unit.
 var metaTopics = catalog.TopicProfile{Name: "Descriptions", Pattern: ".../meta", Skip: skipDescription}
 
-// errorTopics is what Wiren Board says of a value that it cannot read.
+// errorTopics is the profile for the topics on which Wiren Board reports that it cannot read a value.
 var errorTopics = catalog.TopicProfile{Name: "Errors", Pattern: ".../meta/error",
 	Skip: "these messages only flag a read error on the parent topic, whose last value stays on the dashboard"}
 
@@ -77,23 +78,27 @@ func MatchTopic(topic string) ([]model.Level, *catalog.TopicProfile) {
 	return PlainLevels(parts), nil
 }
 
-// mapTile is a quadkey with a level for each digit, from a few kilometres down. It says where a vehicle is now.
+// mapTile matches a quadkey with a level for each digit, for a tile of a few kilometres or less. It says where a
+// vehicle is now.
 var mapTile = vocab.Compile(`(/[0-3]){12,}$`)
 
+// homieAttributeTopics is the profile for Homie's attribute topics where no other profile matches them.
 var homieAttributeTopics = catalog.TopicProfile{Name: "Homie", Pattern: ".../$datatype", Skip: skipDescription}
 
+// PlainLevels converts the parts of a topic to fixed levels, except those that a mapping cannot spell literally.
 func PlainLevels(parts []string) []model.Level {
 	out := make([]model.Level, len(parts))
 	for i, p := range parts {
 		out[i] = model.Level{Text: p}
-		if strings.ContainsAny(p, "{}+#") { // they have a meaning in a mapping
+		if strings.ContainsAny(p, "{}+#") { // these characters have a meaning in a mapping
 			out[i] = model.Level{Variable: true, Names: []string{p}}
 		}
 	}
 	return out
 }
 
-// matchesProfile reports whether the levels of a topic fit the pattern. It runs for every message and does not allocate.
+// matchesProfile reports whether the levels of a topic fit the pattern. It runs for every message and does not
+// allocate.
 func matchesProfile(d *catalog.TopicProfile, topic []string) bool {
 	for i, want := range d.Parts {
 		if want == "#" {
@@ -139,8 +144,8 @@ func profileLevels(d *catalog.TopicProfile, topic []string) []model.Level {
 	return out
 }
 
-// contradictedBy reports a matching topic whose device is in a level that the profile leaves out of the key, as in
-// ruuvi/MAC/status. Following the profile would put all such devices into one row.
+// contradictedBy reports whether a matching topic has its device in a level that the profile leaves out of the key, as
+// in ruuvi/MAC/status. Following the profile would put all such devices into one row.
 func contradictedBy(d *catalog.TopicProfile, topic []string) bool {
 	var kept, dropped []string
 	key := d.Keys()
@@ -160,6 +165,7 @@ func contradictedBy(d *catalog.TopicProfile, topic []string) bool {
 	return slices.ContainsFunc(kept, vocab.IsKnownWord) || slices.ContainsFunc(dropped, vocab.IsHardID)
 }
 
+// IsShared reports whether topic is an MQTT shared subscription.
 func IsShared(topic string) bool { return strings.HasPrefix(topic, "$share/") }
 
 // existingLevels returns a topic's levels from the existing mapping that reads it, or nil.
@@ -170,7 +176,7 @@ func (a *grouper) existingLevels(topic string) []model.Level {
 	}
 
 	levels := model.LevelsOf(a.Old[at].Topic)
-	parts := append(strings.SplitN(topic, "/", len(levels)), "") // # may take no level
+	parts := append(strings.SplitN(topic, "/", len(levels)), "") // # may match no level at all
 	for i := range levels {
 		l := &levels[i]
 		l.UserSet = true

@@ -10,8 +10,8 @@ import (
 
 // Input is what is known about topics before they are compared.
 type Input struct {
-	Devices   []model.Devices  // patterns from the user
-	Old       []decode.Mapping // of the folder that is being extended
+	Devices   []model.Devices  // the user's --devices patterns
+	Old       []decode.Mapping // the mappings of the folder that is being extended
 	Described map[string][]catalog.Description
 }
 
@@ -25,8 +25,8 @@ type Result struct {
 type grouper struct {
 	Input
 	Result
-	oldTopics         []decode.Topics                  // of each old mapping
-	firstLevelDevices map[string]*catalog.TopicProfile // first levels that a profile knows as devices
+	oldTopics         []decode.Topics                  // the topics of each mapping in Old
+	firstLevelDevices map[string]*catalog.TopicProfile // the first levels that a profile knows as devices
 }
 
 // Group finds the topic patterns and the role of each level.
@@ -39,7 +39,7 @@ func Group(samples []payload.Sample, in Input) Result {
 func TopicsOfEach(mappings []decode.Mapping) []decode.Topics {
 	topics := make([]decode.Topics, len(mappings))
 	for i, m := range mappings {
-		topics[i], _ = decode.ParseTopics([]string{m.Topic}) // the decoder says what is wrong with it
+		topics[i], _ = decode.ParseTopics([]string{m.Topic}) // the decoder reports an invalid topic
 	}
 	return topics
 }

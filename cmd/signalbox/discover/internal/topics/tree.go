@@ -20,11 +20,11 @@ import (
 type Node struct {
 	model.Level
 	children     []*Node
-	index        map[string]int   // of children, by their text or name
-	samples      []payload.Sample // of the topics that end here
+	index        map[string]int   // the positions of the children, by their Key
+	samples      []payload.Sample // the messages of the topics that end here
 	cachedShapes map[string]*shape
 	parents      int      // how many values of the level above have it; 0 means one
-	isRoom       bool     // it also appears below another measurement: temperature/attic, light/attic
+	isRoom       bool     // it also appears below another measurement, as in temperature/attic and light/attic
 	parentNames  []string // the values of the level above, if a profile knows that level
 }
 
@@ -36,6 +36,7 @@ func (n *Node) addParent(name string) {
 	}
 }
 
+// child returns the child for level l, and creates it if needed.
 func (n *Node) child(l model.Level) *Node {
 	i, ok := n.find(&l)
 	if !ok {
@@ -116,7 +117,8 @@ func (n *Node) isID() bool { return n.Variable || (!n.Known && vocab.IsID(n.Text
 
 func neitherIsID(x, y *Node) bool { return !x.isID() && !y.isID() }
 
-// bothUnderSeveralParents reports siblings that both appear under several parents: GPS/ALT and GPS/SPD.
+// bothUnderSeveralParents reports whether two siblings both appear under several parents, as GPS/ALT and GPS/SPD may
+// for each device.
 func bothUnderSeveralParents(x, y *Node) bool { return x.parents > 1 && y.parents > 1 }
 
 func isCoreQuantity(level string) bool {
@@ -140,7 +142,8 @@ func (n *Node) shapes() map[string]*shape {
 			name = "+"
 		}
 		for path, s := range k.shapes() {
-			// attic/sensor/attic_temperature matches cellar/sensor/cellar_temperature
+			// Remove the node's own name, so that attic/sensor/attic_temperature matches
+			// cellar/sensor/cellar_temperature.
 			path = "/" + name + path
 			if len(n.Text) > 3 && !n.Variable && strings.Contains(path, n.Text) {
 				path = strings.NewReplacer("/"+n.Text+"_", "/_", "/"+n.Text+":", "/_", "/"+n.Text+"-", "/_",
@@ -190,8 +193,8 @@ func (n *Node) markQuantities() {
 	}
 }
 
-// markBesideQuantity marks children as measurements if they have the same subtopics as a known one:
-// temperature/roof, gust/roof.
+// markBesideQuantity marks children as measurements if they have the same subtopics as a known one, as gust/roof has
+// beside temperature/roof.
 func (n *Node) markBesideQuantity() {
 	at := slices.IndexFunc(n.children, func(k *Node) bool {
 		return k.Level.NamesQuantity() && len(k.children) > 1 && !slices.ContainsFunc(k.children, func(c *Node) bool {
@@ -246,7 +249,8 @@ func (n *Node) isUnknownLeaf() bool {
 
 // groupChildren returns the children of a node, with devices of the same kind merged into one.
 func (a *grouper) groupChildren(n *Node, levels []model.Level) (out []*Node) {
-	letters := map[string]bool{} // with a number behind them: V1, I1 and P1 are of one device
+	// letters collects the letters of names such as V1, I1 and P1. With several letters, they are values of one device.
+	letters := map[string]bool{}
 	for _, k := range n.children {
 		if shortName.MatchString(k.Text) && k.hasValue() && k.valueType() != "BOOLEAN" {
 			letters[strings.ToLower(k.Text[:1])] = true
@@ -267,7 +271,7 @@ func (a *grouper) groupChildren(n *Node, levels []model.Level) (out []*Node) {
 		i := slices.IndexFunc(sets, func(set []*Node) bool { return !k.Rest && !set[0].Rest && a.alike(n, set[0], k) })
 		if i < 0 {
 			sets = append(sets, []*Node{k})
-		} else if sets[i] = append(sets[i], k); len(sets[i][0].shapes()) < len(k.shapes()) { // compare with the fullest
+		} else if sets[i] = append(sets[i], k); len(sets[i][0].shapes()) < len(k.shapes()) { // compare with the one that has most topics
 			last := len(sets[i]) - 1
 			sets[i][0], sets[i][last] = sets[i][last], sets[i][0]
 		}
@@ -278,7 +282,7 @@ func (a *grouper) groupChildren(n *Node, levels []model.Level) (out []*Node) {
 		case mayVary && n.areDevices(levels, set):
 			out = append(out, union(set))
 		case len(set) == 1 && (n.hasLoneID(levels, set[0]) || n.hasFirstDevice(levels, set[0])):
-			out = append(out, union(set)) // one device so far: others will come
+			out = append(out, union(set)) // there is one device so far, but others will come
 		default:
 			out = append(out, set...)
 		}
@@ -344,7 +348,7 @@ func mergeOutliers(sets [][]*Node) [][]*Node {
 	return slices.DeleteFunc(sets, func(set []*Node) bool { return set == nil })
 }
 
-// looksLikeDevice reports a level with several fields in its messages, or with a known word among its subtopics.
+// looksLikeDevice reports whether the level has several fields in its messages, or a known word among its subtopics.
 func (n *Node) looksLikeDevice() bool {
 	if onlyShape(n.shapes()) != nil {
 		return n.parents < 2 && (len(allKeys(n.shapes())) > 2 || vocab.EndsInThing(n.Text))
@@ -352,7 +356,7 @@ func (n *Node) looksLikeDevice() bool {
 	return slices.ContainsFunc(n.children, func(k *Node) bool { return vocab.IsKnownWord(k.Text) })
 }
 
-// isBesideDevices reports a name beside names of devices, with topics below it as deep as theirs.
+// isBesideDevices reports whether n is a name beside names of devices, with topics below it as deep as theirs.
 func (n *Node) isBesideDevices(list []*Node) bool {
 	depth := func(n *Node) (most int) {
 		for path := range n.shapes() {
@@ -371,18 +375,18 @@ func (n *Node) isBesideDevices(list []*Node) bool {
 		})
 }
 
-// isGenericWord reports a level from the vocabulary, as opposed to a name given to a device.
+// isGenericWord reports whether the level comes from the vocabulary, as opposed to a name given to a device.
 func (n *Node) isGenericWord() bool {
 	return vocab.IsKnownWord(n.Text) || n.IsOfProgram() || vocab.VagueLevel.MatchString(n.Text)
 }
 
-// hasValue reports a topic with one value, and nothing below it.
+// hasValue reports whether n is a topic with one value, and nothing below it.
 func (n *Node) hasValue() bool {
 	one := onlyShape(n.shapes())
 	return len(n.children) == 0 && one != nil && one.plain != nil
 }
 
-// valueType is the type of that value.
+// valueType returns the column type of the single value of n. It requires hasValue.
 func (n *Node) valueType() string { return onlyShape(n.shapes()).plain.ColumnType("") }
 
 var shortName = vocab.Compile(`(?i)^[a-z]\d$`)
@@ -400,7 +404,7 @@ func (n *Node) areDevices(levels []model.Level, set []*Node) bool {
 	last := len(levels) - 1
 	parentIsCollection := last >= 0 &&
 		(vocab.Collection.MatchString(levels[last].Text) || vocab.OneThingTerm.MatchString(levels[last].Text))
-	// Each device has them: GPS/ALT.
+	// Levels that every device has, such as ALT in GPS/ALT, name values.
 	onEveryDevice := !slices.ContainsFunc(set, func(n *Node) bool { return n.parents < 2 || n.isID() })
 	if last >= 0 && levels[last].Quantity && !onEveryDevice {
 		return true
@@ -408,14 +412,14 @@ func (n *Node) areDevices(levels []model.Level, set []*Node) bool {
 	if last >= 0 && !parentIsCollection {
 		parent := levels[last].Text
 		quantity := vocab.IsMeasured(parent) && !vocab.NeutralLevel.MatchString(parent)
-		if quantity && (!onEveryDevice || isCoreQuantity(parent)) { // temperature/kitchen
+		if quantity && (!onEveryDevice || isCoreQuantity(parent)) { // as in temperature/kitchen
 			return true
 		}
 	}
 
 	besideMeasurements := parentIsCollection || n.hasMeasurementOutside(set)
 	if slices.ContainsFunc(n.children, func(k *Node) bool { return k.Known && vocab.SameStem(k.Text, set[0].Text) }) &&
-		set[0].hasValue() { // ct1 beside ct2
+		set[0].hasValue() { // such as ct1 beside ct2
 		return false
 	}
 
@@ -433,10 +437,11 @@ func (n *Node) areDevices(levels []model.Level, set []*Node) bool {
 			return true
 		}
 	}
-	return !besideMeasurements && !shared // else columns, which lose nothing
+	return !besideMeasurements && !shared // otherwise they become columns, which loses nothing
 }
 
-// namesMeasurements reports single-value topics that differ in more than digits and mostly name quantities.
+// namesMeasurements reports whether set has only single-value topics that differ in more than digits and mostly name
+// quantities.
 func namesMeasurements(set []*Node) bool {
 	n := 0
 	stems := map[string]bool{}
@@ -461,7 +466,7 @@ func namesMeasurements(set []*Node) bool {
 	return len(stems) > 1 && n*2 > len(set)
 }
 
-// payloadRepeatsID reports a level that its message repeats as a device ID.
+// payloadRepeatsID reports whether the level's message repeats it as a device ID.
 func (n *Node) payloadRepeatsID() bool {
 	return len(n.samples) > 0 && len(n.samples[0].Docs) > 0 &&
 		slices.ContainsFunc(n.samples[0].Docs[0].Members, func(v decode.Value) bool {
@@ -470,7 +475,7 @@ func (n *Node) payloadRepeatsID() bool {
 		})
 }
 
-// payloadRepeatsKind reports a level that its message repeats as the message type.
+// payloadRepeatsKind reports whether the level's message repeats it as the message type.
 func (n *Node) payloadRepeatsKind() bool {
 	own := n
 	vague := func(k *Node) bool { return !k.isID() && vocab.VagueLevel.MatchString(k.Text) }
@@ -495,8 +500,8 @@ func (n *Node) hasMeasurementOutside(set []*Node) bool {
 	})
 }
 
-// namesAspects reports siblings that name aspects of one device. Identical sensors stay rows whatever their names,
-// unless their values can be columns of a device above them.
+// namesAspects reports whether the siblings name aspects of one device. Identical sensors stay rows whatever their
+// names, unless their values can be columns of a device above them.
 func namesAspects(levels []model.Level, set []*Node) bool {
 	var names []string
 	plain := true
@@ -508,15 +513,17 @@ func namesAspects(levels []model.Level, set []*Node) bool {
 	}
 
 	nested := slices.ContainsFunc(levels, func(l model.Level) bool { return l.Variable })
-	if last := len(levels) - 1; last >= 0 && vocab.IsThingOrPlace(vocab.Singular(vocab.Snake(levels[last].Text))) { // freezers/left
+	// Below a thing or a place, as in freezers/left, they are devices.
+	if last := len(levels) - 1; last >= 0 && vocab.IsThingOrPlace(vocab.Singular(vocab.Snake(levels[last].Text))) {
 		return false
 	}
 	mayBeColumns := plain && (nested || set[0].hasValue())
 	return (!sameLayouts || mayBeColumns) && vocab.AreAspects(names, nested)
 }
 
-// markCells finds the numbered cells and probes of a battery, and what sums them up: cell_voltages/1,
-// cell_voltages/max_index. Without cells beside them, temperatures/1 and temperatures/2 may be two freezers.
+// markCells marks the numbered cells and probes of a battery, and their summaries, as values. Examples are
+// cell_voltages/1 and cell_voltages/max_index. Without cells beside them, temperatures/1 and temperatures/2 may be two
+// freezers.
 func (n *Node) markCells() {
 	if !slices.ContainsFunc(n.children, func(k *Node) bool { return vocab.Snake(k.Text) == "cell_voltages" }) {
 		return
@@ -546,7 +553,8 @@ func mergeHomonyms(sets [][]*Node) [][]*Node {
 	return slices.DeleteFunc(sets, func(set []*Node) bool { return set == nil })
 }
 
-// matchesDevices reports a level with the same messages as the devices in set, where the fields name the measurements.
+// matchesDevices reports whether the level has the same messages as the devices in set, with fields that name the
+// measurements.
 func (n *Node) matchesDevices(set []*Node) bool {
 	at := slices.IndexFunc(set, func(o *Node) bool { return !o.Known && !o.Variable && model.IsOwnName(o.Text) })
 	if at < 0 || !sameTopics(n.shapes(), set[at].shapes()) || unitsDiffer(n.shapes(), set[at].shapes()) {
@@ -559,7 +567,7 @@ func (n *Node) matchesDevices(set []*Node) bool {
 	return vocab.AnyNamesQuantity(fields) || (len(set) > 1 && n.parents < 2)
 }
 
-// sameTextLayout reports two lines that differ in their numbers only.
+// sameTextLayout reports whether two lines differ only in their numbers.
 func sameTextLayout(x, y string) bool {
 	a, b := vocab.Pieces(x), vocab.Pieces(y)
 	const minPieces = 7
@@ -569,7 +577,7 @@ func sameTextLayout(x, y string) bool {
 	}) && slices.ContainsFunc(a, func(p vocab.Piece) bool { return !p.Number && p.Text != "" })
 }
 
-// isOffline reports a device whose only messages say that it is offline.
+// isOffline reports whether n is a device whose only messages say that it is offline.
 func (n *Node) isOffline() bool {
 	if decided := n.UserSet || n.Variable || n.Rest; decided || n.parents > 1 {
 		return false
