@@ -37,7 +37,7 @@ func partsNeeded(s *model.Candidate, all []model.Candidate) int {
 	return len(s.Names) - from
 }
 
-// isReading reports a number, state or unit that is not an ID or a time.
+// isReading reports whether s is a number, state or unit that is not an ID or a time.
 func isReading(s *model.Candidate) bool {
 	own := vocab.Snake(s.Names[len(s.Names)-1])
 	kind := s.Stats.ColumnType(own)
@@ -48,13 +48,13 @@ func isReading(s *model.Candidate) bool {
 	return typed || s.Stats.AreStates() || s.Stats.AreUnits()
 }
 
-// AreCodes reports codes that are dotted or have no common prefix.
+// AreCodes reports whether the names are codes that contain dots or have no common prefix.
 func AreCodes(names []string) bool {
 	codes := len(names) > 1 && !slices.ContainsFunc(names, func(n string) bool { return !vocab.Code.MatchString(n) })
 	return codes && (strings.Contains(names[0], ".") || vocab.CommonStart(names) == "")
 }
 
-// needsParent reports a field whose name is unclear without that of its parent.
+// needsParent reports whether the name of a field is unclear without that of its parent.
 func needsParent(s *model.Candidate) bool {
 	if len(s.Names) < 2 {
 		return false
@@ -72,7 +72,7 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 	length := make([]int, len(list))
 
 	list = slices.Clone(list)
-	paths := map[string]int{} // number of names per first segment
+	paths := map[string]int{} // the number of names with each first segment
 	for i := range list {
 		for _, name := range list[i].Names {
 			paths[firstSegment(name)]++
@@ -91,8 +91,8 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 		length[i] = max(length[i], partsNeeded(&s, list))
 	}
 
-	numericFields := map[string]int{}   // numeric fields per parent
-	hasOtherFields := map[string]bool{} // parents with more than a value and its attributes
+	numericFields := map[string]int{}   // the number of numeric fields of each parent
+	hasOtherFields := map[string]bool{} // the parents with more than a value and its attributes
 	for _, s := range list {
 		if last := len(s.Names) - 1; last > 0 && !vocab.ValueAttribute.MatchString(s.Names[last]) {
 			parent := strings.Join(s.Names[:last], "/")
@@ -147,7 +147,7 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 	taken = append(slices.Clone(taken), "time")
 	for i, base := range out {
 		if last := vocab.Snake(list[i].Names[len(list[i].Names)-1]); slices.Contains(out[:i], base) &&
-			!strings.HasSuffix(base, last) { // raw beside value
+			!strings.HasSuffix(base, last) { // such as raw beside value
 			out[i] = base + "_" + last
 		}
 
@@ -159,7 +159,8 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 	return out
 }
 
-// isAmbiguousSuffix reports a name that omits a meaningful parent and ends another name: power beside battery_power.
+// isAmbiguousSuffix reports whether name omits a meaningful parent and is the end of another name, as power is beside
+// battery_power.
 func isAmbiguousSuffix(s *model.Candidate, name string, parts int, all map[string][]int) bool {
 	at := len(s.Names) - parts - 1
 	if at < 0 || s.Key || s.Stats.ColumnType("") != "DOUBLE" {
@@ -180,19 +181,20 @@ func isAmbiguousSuffix(s *model.Candidate, name string, parts int, all map[strin
 	return false
 }
 
-// splitPaths splits names that are paths themselves: Line 1/Oven/Temperature.
+// splitPaths splits names that are paths themselves, such as Line 1/Oven/Temperature.
 func splitPaths(names []string, segmentCounts map[string]int) []string {
 	parts := slices.Clone(names)
-	for j := range parts { // Wind (m/s)
+	for j := range parts { // a slash in a unit, as in Wind (m/s), separates nothing
 		if unit := vocab.UnitBehind.FindStringSubmatch(parts[j]); unit != nil {
 			parts[j] = strings.TrimSuffix(parts[j], unit[0]) + strings.ReplaceAll(unit[0], "/", " ")
 		}
-		if strings.Count(parts[j], "/") == 1 && segmentCounts[firstSegment(parts[j])] < 2 { // Thermostat on/off
+		// Nor does a single slash whose first segment no other name has, as in Thermostat on/off.
+		if strings.Count(parts[j], "/") == 1 && segmentCounts[firstSegment(parts[j])] < 2 {
 			parts[j] = strings.Replace(parts[j], "/", " ", 1)
 		}
 	}
 
-	// a level or a field without a name
+	// Empty parts are dropped. They come from a level or a field without a name.
 	parts = strings.FieldsFunc(strings.Join(parts, "/"), func(r rune) bool { return r == '/' })
 	if len(parts) == 0 {
 		return []string{"value"}
@@ -200,7 +202,7 @@ func splitPaths(names []string, segmentCounts map[string]int) []string {
 	return parts
 }
 
-// spellSigns spells out + and - in names, but only if some name has a plus: a minus alone may be a dash.
+// spellSigns spells out + and - in names, but only if some name has a plus, because a minus alone may be a dash.
 func spellSigns(list []model.Candidate) {
 	if !slices.ContainsFunc(list, func(s model.Candidate) bool {
 		return strings.Contains(strings.Join(s.Names, ""), "+")

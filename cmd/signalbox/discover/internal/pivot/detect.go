@@ -14,14 +14,14 @@ import (
 	"signalbox/edge/decode"
 )
 
-// mayNameMeasurands reports a string column whose values are recurring names of measurements.
+// mayNameMeasurands reports whether c is a string column whose values are recurring names of measurements.
 func mayNameMeasurands(c *model.Column) bool {
 	recurringStrings := c.Type == "STRING" && !c.IsUnitColumn() && c.Stats.Repeats
 	return recurringStrings && vocab.AreMeasured(c.Stats.Distinct)
 }
 
-// measurandColumns finds the columns that name what is measured (by), and the keys that they make redundant (gone).
-// fixed means that the user has set the key.
+// measurandColumns finds the columns that name what is measured (by), and the keys that they make redundant. keyFixed
+// means that the user has set the key.
 func measurandColumns(s *model.Stream, e *model.Readings, keyFixed bool) (by, redundant []int) {
 	values := traits.ValueIndexes(s)
 	keys := s.KeyIndexes()
@@ -29,7 +29,7 @@ func measurandColumns(s *model.Stream, e *model.Readings, keyFixed bool) (by, re
 		return nil, nil
 	}
 
-	if !keyFixed { // these two also change the key
+	if !keyFixed { // both of these searches also change the key
 		by, redundant = splitKey(s, e)
 		if by != nil {
 			return by, redundant
@@ -49,7 +49,7 @@ func measurandColumns(s *model.Stream, e *model.Readings, keyFixed bool) (by, re
 		}): // the device may be in that level
 		case c.UserKey, c.Key && keyFixed:
 		case e.IsPosition[k], slices.Contains(values, k):
-		case c.Stats.Words == 0 && filledWithoutName(s, e, []int{k}, values) != nil: // an optional module number
+		case c.Stats.Words == 0 && filledWithoutName(s, e, []int{k}, values) != nil: // it is an optional module number
 		case !c.Key && (!mayNameMeasurands(c) || e.Sequence(slices.Concat(keys, by), k).Returns == 0):
 		default:
 			if likely, certain := traits.AreMeasurands(s, e, k, rest, values); certain {
@@ -60,7 +60,7 @@ func measurandColumns(s *model.Stream, e *model.Readings, keyFixed bool) (by, re
 		}
 	}
 
-	if by == nil && uncertain != nil { // take the last: device names come before measurement names
+	if by == nil && uncertain != nil { // take the last, since device names come before measurement names
 		by = uncertain[len(uncertain)-1:]
 	}
 
@@ -198,7 +198,7 @@ func splitKey(s *model.Stream, e *model.Readings) (by, redundant []int) {
 func cutColumn(whole *model.Column, names []string, pattern, name string) model.Column {
 	c := model.Column{Column: decode.Column{Name: name, From: fmt.Sprintf("part(%s, '%s')", whole.From, pattern),
 		Type: "STRING"}, Stats: &payload.Stats{}, InTopic: whole.InTopic}
-	cutter, _ := decode.NewCutter(pattern) // valid: it has exactly one placeholder
+	cutter, _ := decode.NewCutter(pattern) // the pattern is valid, since it has exactly one placeholder
 	for _, name := range names {
 		text, _ := cutter.Cut(name)
 		c.Stats.Add(decode.Value{Kind: decode.Text, Text: text}, time.Time{})

@@ -15,15 +15,15 @@ import (
 
 // Input is what the stage needs besides a stream and its readings.
 type Input struct {
-	Pivots, Keys map[string][]string // from the user, by stream
-	SqlRoom      int                 // bytes left in pipeline.sql
+	Pivots, Keys map[string][]string // the user's --pivot and --key columns, by stream
+	SqlRoom      int                 // the bytes left in pipeline.sql
 	Decode       decodeFunc
 }
 
 // Result replaces the drafts of a stream.
 type Result struct {
 	Drafts   []*model.Draft // in the order of the stream's drafts; nil if it is not pivoted
-	SqlBytes int            // that the new columns add to pipeline.sql
+	SqlBytes int            // the bytes that the new columns add to pipeline.sql
 	model.Report
 }
 
@@ -79,7 +79,7 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 		return false, nil
 	}
 
-	// the names replace the list index as identifier
+	// The names replace the list index as the identifier.
 	if explicit && !keyFixed && !slices.ContainsFunc(by, func(k int) bool { return s.Columns[k].Key }) {
 		redundant = slices.DeleteFunc(s.KeyIndexes(), func(k int) bool { return s.Columns[k].From != "index(@)" })
 	}

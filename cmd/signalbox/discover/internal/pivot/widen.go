@@ -22,7 +22,8 @@ import (
 // A name beside a value identifies either a device or a measurement. Each measurement gets a column, with its own type,
 // scale, time and threshold. The stream also keeps the original name and value, so a new name has a history.
 
-// isAlarmField reports an alarm field, which is equal for all parts of a device only while none has failed.
+// isAlarmField reports whether c is an alarm field, which is equal for all parts of a device only while none has
+// failed.
 func isAlarmField(c *model.Column) bool {
 	return vocab.AlarmTerm.MatchString(strings.TrimSuffix(c.Name, "_code")) || vocab.AlarmName.MatchString(c.Name) ||
 		vocab.AlarmText.MatchString(c.Name)
@@ -39,7 +40,7 @@ func applyUnitFactor(c *model.Column) {
 	if !scalable || !slices.Contains(slices.Collect(maps.Values(c.When)), c.DisplayUnit) {
 		return
 	}
-	factor, _ := strconv.ParseFloat(m[1], 64) // it is a number
+	factor, _ := strconv.ParseFloat(m[1], 64) // the pattern matches only numbers
 	traits.SetDivisor(c, math.Pow10(-int(math.Round(math.Log10(factor)))))
 	c.DisplayUnit = strings.NewReplacer("deg ", "°", "^3", "³").Replace(m[2])
 }
@@ -80,7 +81,8 @@ func scalarStats(e *model.Readings, c int, rows []int) *payload.Stats {
 	return v
 }
 
-// AsWritten returns the readings of a stream in their original notation: 20.0 is not an integer, and 007 may be a name.
+// AsWritten returns the readings of a stream in their original notation, in which 20.0 is not an integer and 007 may be
+// a name.
 func AsWritten(s *model.Stream, run decodeFunc) (*model.Readings, error) {
 	var all model.Trial
 	for _, t := range s.Drafts {
@@ -109,13 +111,14 @@ const maxPivotReadings = 50_000
 type role int
 
 const (
-	perDevice     role = iota // stays an ordinary column
-	perName                   // gets a column for each name
-	perNameSteady             // the same if there is room: it has not changed so far
-	streamOnly                // is left out of the tables
+	perDevice     role = iota // it stays an ordinary column
+	perName                   // it gets a column for each name
+	perNameSteady             // it has not changed so far, and gets a column for each name if there is room
+	streamOnly                // it is left out of the tables
 )
 
-// roleOf classifies column i. explicit means that the user asked for the pivot, valueless that there is no value column.
+// roleOf classifies column i. explicit means that the user asked for the pivot, valueless that there is no value
+// column.
 func roleOf(s *model.Stream, e *model.Readings, i int, devices, by []int, explicit, valueless bool) role {
 	c := s.Columns[i]
 	switch {
@@ -149,7 +152,7 @@ func roleOf(s *model.Stream, e *model.Readings, i int, devices, by []int, explic
 	return streamOnly
 }
 
-// isMeasurement reports a column of measured numbers, counts or states.
+// isMeasurement reports whether column i holds measured numbers, counts or states.
 func isMeasurement(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
 	c := &s.Columns[i]
 	if (c.Type == "DOUBLE" && !traits.IsMetadata(c)) || c.Type == "BOOLEAN" {
@@ -159,11 +162,12 @@ func isMeasurement(s *model.Stream, e *model.Readings, i int, devices, by []int)
 	return (isCount && !describesDevice(s, e, i, devices, by)) || c.Stats.AreStates()
 }
 
-// Upper bounds on what a pivoted column, with its time and its guards, adds to pipeline.sql.
+// These constants give an upper bound on what a pivoted column, with its time and its guards, adds to pipeline.sql: a
+// fixed number of bytes, plus the uses of its name and of its quality condition.
 const columnSQLBytes, nameUses, qualityUses = 400, 16, 5
 
-// pivot adds columns to the drafts of a stream for each name in the columns by. gone are the keys that become
-// redundant. It reports false if that gives no columns, or too many.
+// pivot adds columns to the drafts of a stream for each name in the columns by. redundant lists the keys that are no
+// longer needed. It reports false if that gives no columns, or too many.
 func (a *pivoter) pivot(s *model.Stream, by, redundant []int, explicit bool) (bool, error) {
 	e, err := AsWritten(s, a.Decode)
 	if err != nil {
@@ -213,7 +217,7 @@ func (a *pivoter) pivot(s *model.Stream, by, redundant []int, explicit bool) (bo
 		steady = nil
 	}
 
-	// another device may use the same channel for another quantity
+	// Another device may use the same channel for another quantity, so the label selects the column too.
 	if at := labelColumn(s, e, by); at >= 0 && len(s.Drafts) == 1 {
 		by = append(slices.Clone(by), at)
 	}
@@ -268,12 +272,12 @@ func (a *pivoter) pivot(s *model.Stream, by, redundant []int, explicit bool) (bo
 	return true, nil
 }
 
-// omittedColumns returns the columns that neither name nor fill a pivoted column. Unless the user asked for the pivot, only
-// possible measurements are included.
+// omittedColumns returns the columns that neither name nor fill a pivoted column. Unless the user asked for the pivot,
+// only possible measurements are included.
 func omittedColumns(p *model.Pivot, wide []model.Column) []model.Column {
 	return slices.DeleteFunc(slices.Clone(p.Long), func(c model.Column) bool {
 		if !p.Said {
-			// a status is constant only until something fails
+			// A status is constant only until something fails.
 			unusedStatus := vocab.StateName.MatchString(c.Name) && !slices.ContainsFunc(wide, func(w model.Column) bool {
 				return strings.Contains(w.QualitySQL, c.Name)
 			})
@@ -292,7 +296,8 @@ func omittedColumns(p *model.Pivot, wide []model.Column) []model.Column {
 	})
 }
 
-// onlyInUnnamedRows reports a column with values only in readings without a name, such as a position among inputs.
+// onlyInUnnamedRows reports whether column c has values only in readings without a name, such as a position among
+// inputs.
 func onlyInUnnamedRows(e *model.Readings, c int, names []int) bool {
 	for row, code := range e.Codes[c] {
 		if code > 0 && hasAnyValue(e, names, row) {
@@ -302,7 +307,8 @@ func onlyInUnnamedRows(e *model.Readings, c int, names []int) bool {
 	return e.Filled(c) > 0
 }
 
-// isOutsideList reports a field outside the list of names, which is therefore the same for all of them.
+// isOutsideList reports whether column i is a field outside the list of names, which is therefore the same for all of
+// them.
 func isOutsideList(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
 	c := &s.Columns[i]
 	inList := !slices.ContainsFunc(by, func(k int) bool { return !strings.Contains(s.Columns[k].From, "@") })
@@ -313,7 +319,7 @@ func isOutsideList(s *model.Stream, e *model.Readings, i int, devices, by []int)
 	return e.Sequence(devices, by...).Together
 }
 
-// mayBePartMeasurement reports a column that may be a measurement of a device's part, even if it has not changed so far.
+// mayBePartMeasurement reports whether c may be a measurement of a device's part, even if it has not changed so far.
 func mayBePartMeasurement(c *model.Column) bool {
 	if c.IsUnitColumn() || strings.HasPrefix(c.From, "index(") {
 		return false
@@ -362,7 +368,7 @@ func hasAnyValue(e *model.Readings, columns []int, row int) bool {
 	return slices.ContainsFunc(columns, func(c int) bool { return e.Text(c, row) != "" })
 }
 
-// replacesValue reports a column that some names have in place of the value, as a state in place of a number.
+// replacesValue reports whether some names have column i in place of the value, such as a state in place of a number.
 func replacesValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
 	values := traits.ValueIndexes(s)
 	for row, code := range e.Codes[i] {
@@ -374,7 +380,7 @@ func replacesValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
 	return len(values) > 0 && e.Filled(i) > 0 && !s.Columns[i].IsUnitColumn()
 }
 
-// describesDevice reports a column that describes the device or the message, whatever is measured.
+// describesDevice reports whether column i describes the device or the message, whatever is measured.
 func describesDevice(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
 	c := &s.Columns[i]
 	if traits.IsValue(s, c) || c.IsUnitColumn() {
@@ -384,7 +390,7 @@ func describesDevice(s *model.Stream, e *model.Readings, i int, devices, by []in
 	namesInList := strings.Contains(s.Columns[by[0]].From, "@") && s.Drafts[0].Rows != ""
 	outsideElement := namesInList && !e.Sequence(devices, i).Together && !strings.HasPrefix(c.From, "@.")
 	rowStatus := !outsideElement && (c.IsFlag() || traits.ReportsHealthy(s, c))
-	if rowStatus && e.Filled(i) == len(e.Instants) { // equal for all names only until one fails
+	if rowStatus && e.Filled(i) == len(e.Instants) { // it is equal for all names only until one fails
 		return false
 	}
 
@@ -400,12 +406,12 @@ func describesDevice(s *model.Stream, e *model.Readings, i int, devices, by []in
 	return ofMessage || (c.Type != "STRING" && deviceWide)
 }
 
-// holdsDisplayValue reports a column with the value as display text, unless it holds the labels of the names.
+// holdsDisplayValue reports whether column i has the value as display text, unless it holds the labels of the names.
 func holdsDisplayValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
 	return vocab.ValueInWords.MatchString(s.Columns[i].Name) && i != labelColumn(s, e, by)
 }
 
-// variesPerName reports a column that changes for one name, and is not message metadata or a time.
+// variesPerName reports whether column i changes for one name, and is not message metadata or a time.
 func variesPerName(s *model.Stream, e *model.Readings, i int, keys []int) bool {
 	c := &s.Columns[i]
 	_, changed := e.Changes(i, keys)
@@ -417,7 +423,8 @@ func variesPerName(s *model.Stream, e *model.Readings, i int, keys []int) bool {
 	return !isMetadata && !vocab.TimeNames.MatchString(c.Name) && !c.Stats.AreTimes()
 }
 
-// withUnitColumn adds the unit column to by, so that W and kW never share a column, unless a name has a unit only sometimes.
+// withUnitColumn adds the unit column to by, so that W and kW never share a column, unless a name has a unit only
+// sometimes.
 func withUnitColumn(s *model.Stream, e *model.Readings, by []int) []int {
 	for i := range s.Columns {
 		onlySometimes := func(m model.Measurement) bool { n := e.ValuesIn(i, m.Rows).Count; return n > 0 && n < len(m.Rows) }
@@ -429,7 +436,7 @@ func withUnitColumn(s *model.Stream, e *model.Readings, by []int) []int {
 	return by
 }
 
-// ColumnsFor returns a pivoted column for each measurement and each source column (of) that has values for it.
+// ColumnsFor returns a pivoted column for each measurement and each of the sourceColumns that has values for it.
 func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, sourceColumns, by []int,
 	explicit bool) (out []model.Column) {
 	var sources []model.Candidate
@@ -447,7 +454,7 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, so
 		first := true
 		for _, i := range sourceColumns {
 			long, v := &s.Columns[i], e.ValuesIn(i, m.Rows)
-			// a probe that is not connected yet
+			// A name without any value may be a probe that is not connected yet, so it gets a column too.
 			if first && !slices.ContainsFunc(sourceColumns, func(i int) bool { return e.ValuesIn(i, m.Rows).Count > 0 }) {
 				v.Add(decode.Value{}, time.Time{})
 			}
@@ -554,7 +561,8 @@ func columnLabels(s *model.Stream, e *model.Readings, list []model.Measurement, 
 	for i, name := range slices.Backward(out) {
 		if unit := s.UnitUnder(e, list[i].Rows); slices.Contains(out[:i], name) {
 			out[i] += " " + unit
-		} else if what, _, has := strings.Cut(unit, " ("); has && vocab.Digits.MatchString(name) { // Flow temperature (1e-2 deg C)
+			// The unit may include the quantity, as in Flow temperature (1e-2 deg C).
+		} else if what, _, has := strings.Cut(unit, " ("); has && vocab.Digits.MatchString(name) {
 			out[i] = what + " " + name
 		} else if vocab.IsID(name) && vocab.QuantityOf(name) == "" {
 			out[i] += " " + model.Quantities[unit]
@@ -575,7 +583,7 @@ func Widen(t *model.Draft, p *model.Pivot, wide []model.Column) {
 	t.Pivot = &draftPivot
 	for _, c := range p.Long {
 		if at := find(c.Name); at >= 0 {
-			if slices.Contains(p.By, c.Name) && c.Type != "BIGINT" { // when compares strings
+			if slices.Contains(p.By, c.Name) && c.Type != "BIGINT" { // a when clause compares strings
 				original[at].Column = decode.Column{Name: c.Name, From: original[at].From, Value: original[at].Value,
 					Names: original[at].Names, Type: "STRING"}
 			}

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	maxCompanions = 3 // other measurements by which a kind of device is recognized
-	maxExamples   = 3 // values shown in a comment
+	maxCompanions = 3 // how many other measurements are used to recognize a kind of device
+	maxExamples   = 3 // how many values a comment shows
 )
 
-// PipelineSQL writes the streams and two tables for each.
+// PipelineSQL returns pipeline.sql, with the streams and two tables for each.
 func (f *Input) PipelineSQL() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "-- The streams that edge.yaml fills, and two tables for each: the latest values and one-minute "+
@@ -59,7 +59,7 @@ func WriteStream(s *model.Stream, b *strings.Builder) {
 	b.WriteString(")" + sql.KeyOption(s.Keys()) + ";\n")
 }
 
-// keyClauses are the keys as the first columns of a SELECT, and as its GROUP BY.
+// keyClauses returns the keys as the first columns of a SELECT, and as its GROUP BY clause.
 func keyClauses(s *model.Stream) (columns, group string) {
 	if keys := prose.QuoteNames(s.Keys()); keys != "" {
 		return keys + ", ", "\nGROUP BY " + keys
@@ -160,9 +160,9 @@ func orFirstSeenSQL(s *model.Stream, last string, c *model.Column) string {
 	return last
 }
 
-// hasProbeSQL returns the condition that a device should measure a value, or "": it sends a sentinel, or the
-// measurements that have always come with it. A battery does not count, since a door sensor on the same topic has one
-// too.
+// hasProbeSQL returns the condition that a device should measure a value, or "". The device must send a sentinel, or
+// the measurements that have always come with the value. A battery does not count, since a door sensor on the same
+// topic has one too.
 func hasProbeSQL(s *model.Stream, value *model.Column) string {
 	// Every freezer has a probe.
 	if slices.ContainsFunc(s.Keys(), vocab.IsKind) && (traits.IsTemperature(s, value) || vocab.OwnProbe.MatchString(value.Name)) {
@@ -207,7 +207,7 @@ func writeMeansTable(s *model.Stream, b *strings.Builder) {
 	keys, _ := keyClauses(s)
 	start, end := windowNames(s)
 	list, _ := traits.AveragedColumns(s)
-	for i, c := range s.Columns { // W and kW have no common mean
+	for i, c := range s.Columns { // group by unit, since W and kW have no common mean
 		isUnit := c.Type == "STRING" && !c.Key && vocab.UnitName.MatchString(vocab.Snake(c.Name))
 		if isUnit && !slices.Contains(list, &s.Columns[i]) {
 			keys += sql.QuoteName(c.Name) + ", "
@@ -224,13 +224,13 @@ func writeMeansTable(s *model.Stream, b *strings.Builder) {
 	fmt.Fprintf(b, "CREATE STREAMING TABLE %s AS\nSELECT window.start AS %s, window.end AS %s, %scount(*) AS readings",
 		sql.QuoteName(s.Name+model.MeanTable), start, end, keys)
 	main := s.MainValue()
-	for _, c := range traits.MainFirst(s, traits.ByRelevance(list)) { // the page of a device draws the first ones
+	for _, c := range traits.MainFirst(s, traits.ByRelevance(list)) { // a device's page charts the first ones
 		if c.Name == "readings" {
 			continue
 		}
 
 		mean := "avg(" + traits.ValidNumberSQL(c) + ")"
-		if max(math.Abs(c.Stats.Min), math.Abs(c.Stats.Max)) >= 1 { // fewer digits would hide a small value
+		if max(math.Abs(c.Stats.Min), math.Abs(c.Stats.Max)) >= 1 { // rounding would hide a small value
 			mean = fmt.Sprintf("round(%s, %d)", mean, traits.Decimals(c))
 		}
 		fmt.Fprintf(b, ",\n       %s AS %s", mean, sql.QuoteName(c.Name))
@@ -281,7 +281,7 @@ func whenSQL(when map[string]string) string {
 	return strings.Join(all, " AND ")
 }
 
-// MetricOf finds the name of a metric in a path.
+// MetricOf captures the name of a Sparkplug metric in a path.
 var MetricOf = vocab.Compile(`@(?:\.(\w+)|\['([^'\\]*)'\])`)
 
 // writeLatestMetric writes the latest value of a Sparkplug metric, which may be NULL.

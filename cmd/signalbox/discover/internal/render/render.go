@@ -12,24 +12,24 @@ type Input struct {
 
 	Drafts      []*model.Draft
 	Streams     []*model.Stream
-	Page        string   // name of a separate dashboard page; empty for the overview
-	Watch       []string // topic filters in which new topics are looked for; nil for all
+	Page        string   // the name of a separate dashboard page; empty for the overview
+	Watch       []string // the topic filters in which to look for new topics; nil for all
 	Overrides   []string // the user's overrides
-	Explanation string   // becomes a comment in edge.yaml
+	Explanation string   // text that becomes a comment in edge.yaml
 }
 
 // Broker is how the agent reaches the broker. Secrets are references, such as file:PATH.
 type Broker struct {
 	URL, Username, Password, CA, Cert, Key string
 
-	Source *Source // instead of a broker
+	Source *Source // set if the messages do not come from a broker
 }
 
 // Source is where messages come from, if not from a broker.
 type Source struct {
 	Address  string
-	Listen   bool   // others send to it
-	Registry string // URL of a schema registry
+	Listen   bool   // the agent listens on Address, and others send to it
+	Registry string // the URL of a schema registry
 	Topics   []string
-	Password bool // it wants one
+	Password bool // the source requires a password
 }

@@ -24,7 +24,7 @@ func writeCommented(b *strings.Builder, text, mark, comment string) {
 	b.WriteByte('\n')
 }
 
-// EdgeYAML writes the configuration of the agent.
+// EdgeYAML returns edge.yaml, the configuration of the agent.
 func (f *Input) EdgeYAML() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Agent configuration: the source, and mappings from messages to streams. %s\n", f.provenance())
@@ -281,7 +281,7 @@ func timeYAML(t decode.Time) string {
 	return text + "}"
 }
 
-// PageYAML writes the dashboard settings: titles, units and an example limit.
+// PageYAML returns page.yaml, with the dashboard's titles, units and an example threshold.
 func (f *Input) PageYAML() string {
 	var b strings.Builder
 	b.WriteString("# Dashboard settings: titles, units and thresholds for orange (warn) or red (bad). All keys: " +
@@ -297,7 +297,7 @@ func (f *Input) PageYAML() string {
 	limit := ""
 	for _, s := range f.Streams {
 		for _, c := range s.Columns {
-			if have, ok := units[c.Name]; ok && have != c.DisplayUnit { // streams do not agree
+			if have, ok := units[c.Name]; ok && have != c.DisplayUnit { // the streams disagree on the unit
 				c.DisplayUnit = ""
 			}
 			units[c.Name] = c.DisplayUnit
@@ -362,14 +362,14 @@ func NumberOrQuoted(text string) string {
 	return prose.Quote(text)
 }
 
-// unitsYAML writes the units of a column.
+// unitsYAML formats the `units` setting of a column.
 func unitsYAML(units map[string]float64) string {
 	return "{" + prose.Join(slices.Sorted(maps.Keys(units)), func(unit string) string {
 		return prose.QuoteIf(unit) + ": " + prose.Number(units[unit])
 	}) + "}"
 }
 
-// whenYAML writes the when of a column.
+// whenYAML formats the `when` setting of a column.
 func whenYAML(when map[string]string) string {
 	return "{" + prose.Join(slices.Sorted(maps.Keys(when)), func(name string) string {
 		return prose.QuoteIf(name) + ": " + prose.Quote(when[name])

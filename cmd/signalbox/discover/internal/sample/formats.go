@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	minSentenceLength = 40 // from here on, a string is prose rather than a name or value
-	maxFlagLength     = 3  // a scale's status flag or unit
+	minSentenceLength = 40 // a string this long is prose rather than a name or value
+	maxFlagLength     = 3  // the length of a scale's status flag or unit
 	minAddressParts   = 6
 )
 
@@ -26,7 +26,8 @@ var onePair = vocab.Compile(`^\s*[A-Za-z_][\w .,\-/]*=[^=&;,]*$`)
 // xmlStart matches an opening element, but not <Idle|12.5>.
 var xmlStart = vocab.Compile(`^<[?!\pL_][\pL\d_.:\-]*(\s[^<]*)?/?>`)
 
-// jsonLookalike matches lines that only start like JSON: [pump-2] bar=3.1, or a quoted timestamp before other values.
+// jsonLookalike matches lines that only start like JSON, such as [pump-2] bar=3.1, or a quoted timestamp before other
+// values.
 var jsonLookalike = vocab.Compile(`^\[[^\[\]",{}]+\] +\pL|^"[^"]*"[,;]`)
 
 // Sample detects the format of a payload and parses it.
@@ -59,7 +60,7 @@ func (d *Schema) Sample(m *recording.Message) payload.Sample {
 		case len(bytes.TrimSpace(text)) == 0:
 			s.Format.Unreadable = "empty"
 			return s
-		case len(text) == 2 && !utf8.Valid(text) && !slices.Contains(text, '°'): // a number of 16 bits
+		case len(text) == 2 && !utf8.Valid(text) && !slices.Contains(text, '°'): // it is a 16-bit number
 		case err == nil && len(docs) == 1:
 			s.Format.Encoding = encoding
 			return sampleText(s, docs[0].Text)
@@ -71,7 +72,7 @@ func (d *Schema) Sample(m *recording.Message) payload.Sample {
 	}
 
 	s.Format.Unreadable = model.BinaryWhy
-	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) { // a control character within JSON
+	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) { // it may be JSON with a control character
 		return sampleJSON(s)
 	}
 	return s
@@ -101,7 +102,8 @@ func packedFloat(payload []byte) string {
 		{0xCB, 9}: "msgpack"}[[2]int{int(payload[0]), len(payload)}]
 }
 
-// reparseSenML reparses a SenML pack (RFC 8428), recognized by a base field in its first record. CBOR uses numeric labels.
+// reparseSenML reparses a SenML pack (RFC 8428), recognized by a base field in its first record. CBOR uses numeric
+// labels.
 func reparseSenML(s payload.Sample) payload.Sample {
 	has := func(names ...string) func(decode.Value) bool {
 		return func(record decode.Value) bool {
@@ -159,14 +161,14 @@ func sampleText(s payload.Sample, text string) payload.Sample {
 		if parts := sampleDelimited(s, trimmed); len(parts.Docs) > 0 {
 			return parts
 		}
-		return s.As("text", "") // such as CSV with a quote in the wrong place
+		return s.As("text", "") // for example, CSV with a quote in the wrong place
 	}
 	return s
 }
 
-// isPrefixedJSON reports a JSON object after a prefix that the decoder skips.
+// isPrefixedJSON reports whether text is a JSON object after a prefix that the decoder skips.
 func isPrefixedJSON(s payload.Sample, text string) bool {
-	if !strings.HasSuffix(strings.TrimRight(text, " |>;#$*"), "}") { // nearly always
+	if !strings.HasSuffix(strings.TrimRight(text, " |>;#$*"), "}") { // this rules out nearly all payloads
 		return false
 	}
 	j := sampleJSON(s)
@@ -194,7 +196,7 @@ func sampleJSON(s payload.Sample) payload.Sample {
 	return s
 }
 
-// isLineProtocol reports line protocol. The library alone would also accept a=1 b=2.
+// isLineProtocol reports whether text is line protocol. The library alone would also accept a=1 b=2.
 func isLineProtocol(text string) bool {
 	stream, rest, ok := strings.Cut(text, " ")
 	stream, _, _ = strings.Cut(stream, ",")
@@ -208,7 +210,7 @@ func isLineProtocol(text string) bool {
 
 // sampleDelimited distinguishes single values, key-value pairs and CSV.
 func sampleDelimited(s payload.Sample, text string) payload.Sample {
-	// 21,5 °C is one value, and so is 3.2E-07
+	// Both 21,5 °C and 3.2E-07 are single values.
 	if _, _, _, ok := payload.ParseQuantity(text); ok || vocab.NumberText.MatchString(text) {
 		return s.As("text", "")
 	}
@@ -241,7 +243,8 @@ func sampleDelimited(s payload.Sample, text string) payload.Sample {
 
 	first, _, several := strings.Cut(text, "\n")
 	separators := []string{";", "\t", "|", ",", "#", "/", ":", "-", " "}
-	if strings.Count(first, ",") > 2*strings.Count(first, "|")+2 { // bars stand within some values
+	// With many more commas than bars, the bars are part of some values, so try commas first.
+	if strings.Count(first, ",") > 2*strings.Count(first, "|")+2 {
 		separators[2] = ","
 		separators[3] = "|"
 	}
@@ -255,13 +258,14 @@ func sampleDelimited(s payload.Sample, text string) payload.Sample {
 	return s.As("text", "")
 }
 
-// pairAfterComma matches a pair after a comma: 12:30 | room1: free, room2: full.
+// pairAfterComma matches a pair after a comma, as in 12:30 | room1: free, room2: full.
 var pairAfterComma = vocab.Compile(`[=:][^=:|;]*[^=:|;\s], *\pL[^\s=:,|;]*: *[^\s=:|;]`)
 
 // urlEncodedPair matches a URL-encoded pair, whose value is everything after the equals sign.
 var urlEncodedPair = vocab.Compile(`^[\pL_][\pL\d_.\-%]*=`)
 
-// arePairs reports delimited key-value pairs. Leading parts may name the device, and 20,5 may be one value.
+// arePairs reports whether text consists of delimited key-value pairs. Leading parts may name the device, and 20,5 may
+// be one value.
 func arePairs(text, separator string) bool {
 	pairs := 0
 	leading := 0
@@ -281,7 +285,8 @@ func arePairs(text, separator string) bool {
 	return pairs > 1 && shortPrefix
 }
 
-// areTabbedPairs reports lines of name, tab and value, as opposed to a table with a header and numbers below it.
+// areTabbedPairs reports whether text consists of lines of name, tab and value, as opposed to a table with a header and
+// numbers below it.
 func areTabbedPairs(text string) bool {
 	seen := map[string]bool{}
 	numbers := 0
@@ -308,10 +313,10 @@ func areTabbedPairs(text string) bool {
 	return len(seen) > 2 && numbers > 0 && !likeTable
 }
 
-// decimalFraction is what follows a decimal comma.
+// decimalFraction matches what follows a decimal comma.
 var decimalFraction = vocab.Compile(`^\d+\D{0,4}$`)
 
-// isHeader reports a CSV header line.
+// isHeader reports whether line is a CSV header.
 func isHeader(line, separator string) bool {
 	parts := strings.Split(strings.TrimSpace(line), separator)
 	return len(parts) > 1 && !strings.Contains(" #/:-", separator) && !slices.ContainsFunc(parts, func(v string) bool {
@@ -319,8 +324,8 @@ func isHeader(line, separator string) bool {
 	})
 }
 
-// areValues reports a line of delimited values. If the separator also occurs in sentences, dates or times, the values
-// must be numbers.
+// areValues reports whether line consists of delimited values. If the separator also occurs in sentences, dates or
+// times, the values must be numbers.
 func areValues(line, separator string) bool {
 	parts := strings.Split(strings.TrimSpace(line), separator)
 	if separator == " " {
@@ -376,7 +381,7 @@ func areValues(line, separator string) bool {
 	return numeric || (numbers+times+words == len(parts) && !sentence)
 }
 
-// splitsNumber reports a separator that would cut the sign or the exponent off a number.
+// splitsNumber reports whether the separator would cut the sign or the exponent off a number.
 func splitsNumber(line, separator string) bool {
 	if separator == " " {
 		return detachedSign.MatchString(line)
@@ -384,19 +389,20 @@ func splitsNumber(line, separator string) bool {
 	return separator == "-" && hasExponent.MatchString(line)
 }
 
-// isTimedRecord reports a timestamp with at least two other parts: A17/1767247201/1.
+// isTimedRecord reports whether parts has a timestamp and at least two other parts, as in A17/1767247201/1.
 func isTimedRecord(parts []string, numbers int) bool {
 	timed := slices.ContainsFunc(parts, vocab.UnixTime.MatchString) ||
 		(len(payload.PatternsOf(parts[0])) > 0 && numbers == len(parts)-1)
 	return timed && len(parts) > 2
 }
 
-// isAddress reports the parts of a MAC address, or of a date and time.
+// isAddress reports whether these are the parts of a MAC address, or of a date and time.
 func isAddress(parts []string) bool {
 	return len(parts) >= minAddressParts && !slices.ContainsFunc(parts[1:], func(p string) bool { return len(p) != 2 })
 }
 
-// These match signs that belong to a number. Scales print the sign at a fixed position, apart from the digits.
+// detachedSign and hasExponent match signs that belong to a number. Scales print the sign at a fixed position, apart
+// from the digits.
 var detachedSign, hasExponent = vocab.Compile(`(^|[ \pL])(\+|- ) +\d`), vocab.Compile(vocab.WithExponent)
 
 // WithoutEmptied removes the Sparkplug metadata fields Emptied and Units.

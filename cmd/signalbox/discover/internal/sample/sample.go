@@ -18,8 +18,8 @@ import (
 // Input holds the user's format overrides.
 type Input struct {
 	SchemaFile string            // a .proto file, or empty
-	RawTopics  []string          // topic filters whose payloads are plain bytes
-	Formats    map[string]string // protobuf message types, by topic
+	RawTopics  []string          // the topic filters whose payloads are plain bytes
+	Formats    map[string]string // the protobuf message types, by topic
 }
 
 // Result holds the parsed messages.
@@ -34,7 +34,7 @@ type sampler struct {
 	Input
 	Result
 	raw      decode.Topics
-	reported map[string]bool // ambiguous topics, without their digits
+	reported map[string]bool // the ambiguous topics that have a finding, without their digits
 }
 
 // Read detects the format of each message and parses it.

@@ -62,14 +62,14 @@ func Decode(mappings []decode.Mapping, messages []recording.Message, now time.Ti
 				out.Paths += " " + c.From + " " + c.UnitFrom + " "
 			}
 
-			for _, path := range decode.Registers(c.From) { // an element is named as its list is
+			for _, path := range decode.Registers(c.From) { // losses name an element after its list
 				out.Paths += " " + path + " " + strings.TrimSuffix(strings.TrimRight(path, "0123456789]"), "[") + " "
 			}
-			// the unit may also occur in messages without these rows
+			// The unit may also occur in messages without these rows.
 			if mappings[i].Rows != "" && strings.HasPrefix(c.From, "$.") && vocab.UnitName.MatchString(c.Name) {
 				out.Paths += " " + c.From + " "
 			}
-			if m := partialPath.FindStringSubmatch(c.From); m != nil { // no column need have all of the text
+			if m := partialPath.FindStringSubmatch(c.From); m != nil { // the columns need not hold all of the string
 				out.Paths += " " + m[1] + " "
 			}
 			if c.Divide > 0 && !slices.Contains(out.Divided, c.Divide) {
@@ -86,7 +86,7 @@ func Decode(mappings []decode.Mapping, messages []recording.Message, now time.Ti
 
 		at := m.At
 		if at.IsZero() {
-			at = now // a recording without times is not older than its clocks say
+			at = now // assume that a recording without times of receipt is current
 		}
 		_, refused := d.Decode(decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers,
 			Received: at.UnixNano(), Retained: m.Retained, Unsure: true})
@@ -104,18 +104,18 @@ func Decode(mappings []decode.Mapping, messages []recording.Message, now time.Ti
 
 		if len(rows) > 0 || refused == 0 {
 			at := slices.IndexFunc(topics, func(t decode.Topics) bool { return t.Has(m.Topic) })
-			if at >= 0 && len(rows) > 0 { // it may be for a fallback
+			if at >= 0 && len(rows) > 0 { // the message may belong to a fallback mapping
 				at = max(at, slices.IndexFunc(mappings, func(o decode.Mapping) bool {
 					return o.Fallback && o.Topic == mappings[at].Topic && o.Stream == rows[0].Schema.Name
 				}))
 			}
 
-			// a single message may not reveal its format
+			// A single message may not reveal its format.
 			delimited := at >= 0 && (mappings[at].Format == "csv" || mappings[at].Format == "pairs")
 			if delimited && s.Format.Name == "text" {
 				s = s.As(mappings[at].Format, mappings[at].Separator)
 			}
-			// format detection finds spurious values in these
+			// Format detection finds spurious values in raw bytes and NMEA.
 			if at >= 0 && (mappings[at].Format == model.RawForm.Packed || mappings[at].Format == model.NMEA) {
 				s.Docs = nil
 			}
@@ -136,7 +136,8 @@ func Decode(mappings []decode.Mapping, messages []recording.Message, now time.Ti
 	return out, nil
 }
 
-// findLosses records the values that a message's readings lack. timed means the event time may come from the message.
+// findLosses records the values that a message's readings lack. timed means that the event time may come from the
+// message.
 func findLosses(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed bool) {
 	if s.Docs == nil || s.Format.Unreadable != "" {
 		return
@@ -163,7 +164,7 @@ func findLosses(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed b
 		}
 	}
 
-	if cells[model.PlainValue(string(s.Payload))] { // kept as a whole
+	if cells[model.PlainValue(string(s.Payload))] { // the whole payload is stored
 		return
 	}
 
@@ -173,7 +174,7 @@ func findLosses(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed b
 			name := v.Members[i].Key
 			if v.Kind == decode.Array {
 				name = key
-				if key == "" { // of a line
+				if key == "" { // a field of a line has only its position
 					name = fmt.Sprintf("[%d]", i)
 				}
 			}
@@ -200,7 +201,7 @@ func findLosses(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed b
 		}
 
 		_, unit, _, _ := payload.ParseQuantity(value)
-		for _, decimal := range []string{",", "."} { // 1.235 W beside 1.234,5 kWh
+		for _, decimal := range []string{",", "."} { // try both, for 1.235 W beside 1.234,5 kWh
 			if f, ok := decode.LocalNumber(strings.TrimSpace(strings.TrimSuffix(value, unit)), decimal); ok &&
 				cells[prose.Number(f)] {
 				return
@@ -227,13 +228,13 @@ func findLosses(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed b
 	}
 }
 
-// isValue reports a scalar that is neither null nor a placeholder such as n/a.
+// isValue reports whether v is a scalar that is neither null nor a placeholder such as n/a.
 func isValue(v *decode.Value) bool {
 	return v.Kind != decode.Null && v.Kind < decode.Array &&
 		!slices.Contains(vocab.MissingWords(), strings.ToLower(strings.TrimSpace(v.Text)))
 }
 
-// mayBeEventTime reports a field that may have become the event time, or a part of it.
+// mayBeEventTime reports whether a field may have become the event time, or a part of it.
 func mayBeEventTime(key, value string, times map[int64]bool) bool {
 	if vocab.TimeNames.MatchString(vocab.Snake(key)) || isTime(value, times) {
 		return true
@@ -241,14 +242,14 @@ func mayBeEventTime(key, value string, times map[int64]bool) bool {
 	return vocab.DateOnly.MatchString(value) || vocab.ClockOnly.MatchString(value)
 }
 
-// isTime reports the event time of a reading, or a formatted timestamp, which may lack its zone.
+// isTime reports whether text is the event time of a reading, or a formatted timestamp, which may lack its zone.
 func isTime(text string, times map[int64]bool) bool {
 	ns, unit, err := payload.InUTC.Read(text, "", time.Time{})
 	fullTime := err == nil && (unit == "rfc3339" || times[ns/1e3])
 	return fullTime || (clock.SixDigits.MatchString(text) && isPartOfTime(text, times))
 }
 
-// isPartOfTime reports six digits that match a reading's date, or its minute and second.
+// isPartOfTime reports whether six digits match a reading's date, or its minute and second.
 func isPartOfTime(text string, times map[int64]bool) bool {
 	for us := range times {
 		t := time.UnixMicro(us).UTC()
@@ -329,9 +330,10 @@ func canWiden(c *model.Column) bool {
 	return !c.IsPiece() && !c.Scaled && c.Settings == nil
 }
 
-const batchesPerInput = 512 // in the trial run
+// batchesPerInput is how many batches Run passes to the engine at a time.
+const batchesPerInput = 512
 
-// Wanted reports a topic that may have readings: neither alerts of Signalbox itself, nor commands or descriptions.
+// Wanted reports whether a topic may have readings, as opposed to commands, descriptions or Signalbox's own alerts.
 func Wanted(topic string) bool {
 	_, d := topics.MatchTopic(topic)
 	return d == nil || d.Skip == ""
@@ -359,7 +361,7 @@ func Lost(mappings []decode.Mapping, messages []recording.Message) ([]model.Loss
 	return t.Losses, nil
 }
 
-// hasReadableValue reports a readable message with a value other than a timestamp or placeholder.
+// hasReadableValue reports whether s is a readable message with a value other than a timestamp or placeholder.
 func hasReadableValue(s *payload.Sample) bool {
 	var containsValue func(v decode.Value) bool
 	containsValue = func(v decode.Value) bool {

@@ -14,7 +14,8 @@ import (
 // valueOfUnit returns the index of the numeric column that a unit column describes, or -1 if that is ambiguous.
 func valueOfUnit(s *model.Stream, unit *model.Column) int {
 	parent, name := splitPath(unit)
-	valueName := strings.TrimSuffix(strings.TrimSuffix(vocab.Snake(name), vocab.LastPart(vocab.Snake(name))), "_") // power of power_unit
+	// For a column called power_unit, valueName is power.
+	valueName := strings.TrimSuffix(strings.TrimSuffix(vocab.Snake(name), vocab.LastPart(vocab.Snake(name))), "_")
 	at := -1
 	quantity := traits.DimensionOf(unit.Stats.First())
 	for i := range s.Columns {
@@ -52,8 +53,8 @@ func isOverridden(l model.SettingList, s *model.Stream, value, unit *model.Colum
 	})
 }
 
-// convertToOneUnit converts a column in mixed units, such as W and kW, to the one with the shortest name, whatever the order
-// of arrival. It reports false if a value has no unit or an incompatible one.
+// convertToOneUnit converts a column in mixed units, such as W and kW, to the one with the shortest name, whatever the
+// order of arrival. It reports false if a value has no unit or an incompatible one.
 func convertToOneUnit(c *model.Column, e *model.Readings, valueIndex, unitIndex int, unit *model.Column) bool {
 	target := slices.MinFunc(unit.Stats.Distinct, func(x, y string) int { return cmp.Or(len(x)-len(y), cmp.Compare(x, y)) })
 	factors := map[string]float64{}

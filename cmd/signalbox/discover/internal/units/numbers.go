@@ -10,8 +10,8 @@ import (
 
 const (
 	maxPlainNumber    = 1e6 // larger values are likely to be IDs
-	maxPaddedQuantity = 1e5 // the same where only the column name suggests a measurement
-	maxCounterGrowth  = 1.1 // factor between consecutive readings
+	maxPaddedQuantity = 1e5 // the same limit where only the column name suggests a measurement
+	maxCounterGrowth  = 1.1 // the largest factor between consecutive readings
 )
 
 func namesIDOrBytes(name string) bool {
@@ -34,7 +34,7 @@ func findNumbers(s *model.Stream, e *model.Readings, keys []int) {
 			changing = append(changing, c)
 			padsNumbers = padsNumbers || (changed > 1 && changed*2 >= pairs)
 		}
-		padsNumbers = padsNumbers || (c.Type == "DOUBLE" && c.Stats.Padded()) // retyped in an earlier pass
+		padsNumbers = padsNumbers || (c.Type == "DOUBLE" && c.Stats.Padded()) // an earlier pass changed its type
 
 		plainField := !c.Key && !c.InTopic && !c.AsJSON
 		allNumbers := c.Stats.Numbers+c.Stats.Quoted == c.Stats.Count-c.Stats.Nulls
@@ -57,7 +57,7 @@ func findNumbers(s *model.Stream, e *model.Readings, keys []int) {
 	}
 }
 
-// isNumberedInput reports a field such as "data":{"29":"27895"}, whose parent is named like raw bytes.
+// isNumberedInput reports whether c is a field such as "data":{"29":"27895"}, whose parent is named like raw bytes.
 func isNumberedInput(c *model.Column) bool {
 	return !c.Stats.LooksLikeID && vocab.RawWord.MatchString(c.Name) && numberedField.MatchString(c.From)
 }
@@ -67,7 +67,7 @@ var numberedField = vocab.Compile(`\['\d+'\]$`)
 // idOrCountName matches names that may be an ID or a count.
 var idOrCountName = vocab.Compile(`(^|_)number$`)
 
-// isCounter reports numeric strings that never fall, and grow only slowly.
+// isCounter reports whether the numeric strings in column c never fall, and grow only slowly.
 func isCounter(e *model.Readings, c int, keys []int) bool {
 	last := map[int]float64{}
 	for row, device := range e.GroupBy(keys) {

@@ -13,9 +13,9 @@ import (
 	"signalbox/edge/decode"
 )
 
-// An integer may count tenths or hundredths. Where its size shows that, the likeliest scale is taken and reported.
+// An integer may count tenths or hundredths. Where its size shows that, the likeliest scale is applied and reported.
 
-// Temperatures, in °C unless the name gives another unit.
+// These temperatures are in °C, unless the name gives another unit.
 const (
 	absoluteZero       = -273
 	maxUsualDegrees    = 100
@@ -52,7 +52,7 @@ func topicWords(s *model.Stream) string {
 // provenDivisor returns the divisor that turns impossible values into usual ones, or 1 if nothing proves one.
 func provenDivisor(s *model.Stream, c *model.Column) float64 {
 	name := traits.QuantityName(s, c)
-	mayBeMelt := vocab.Temperature.MatchString(name) && c.Stats.Min > 0 // 1605.0
+	mayBeMelt := vocab.Temperature.MatchString(name) && c.Stats.Min > 0 // molten metal may really have 1605.0 degrees
 	switch {
 	case !traits.LooksScaled(s, c):
 	case !c.Stats.Integers && (!traits.PassesRegisters(s, c) || mayBeMelt):
@@ -74,7 +74,7 @@ func provenDivisor(s *model.Stream, c *model.Column) float64 {
 		}); at >= 0 {
 			return divisorFor(s.Columns[at].Stats, maxLatitude)
 		}
-	case strings.HasPrefix(vocab.LastPart(name), "rs") && c.Stats.Max < impossibleSignalDBm: // RSSI, RSRP
+	case strings.HasPrefix(vocab.LastPart(name), "rs") && c.Stats.Max < impossibleSignalDBm: // it is an RSSI or RSRP
 		return divisorFor(c.Stats, -weakestSignalDBm)
 	default:
 		if at := slices.IndexFunc(vocab.PlausibleRanges, func(m vocab.PlausibleRange) bool {
@@ -101,8 +101,8 @@ func temperatureDivisor(v *payload.Stats, name, topic string) float64 {
 	return 1
 }
 
-// divisorFor is the smallest power of ten that brings the values within a bound. It is 1 unless most exceed the bound:
-// a single 255 among usual values is an error code.
+// divisorFor returns the smallest power of ten that brings the values within a bound. It returns 1 unless most exceed
+// the bound, because a single 255 among usual values is an error code.
 func divisorFor(s *payload.Stats, bound float64) float64 {
 	beyond := 0
 	for _, text := range s.Distinct {
@@ -116,7 +116,7 @@ func divisorFor(s *payload.Stats, bound float64) float64 {
 	return math.Pow(10, math.Ceil(math.Log10(s.Magnitude()/bound)))
 }
 
-// variesBelow reports at least three different values below a bound. An error code would be constant.
+// variesBelow reports whether at least three different values are below a bound. An error code would be constant.
 func variesBelow(s *payload.Stats, bound float64) bool {
 	return len(slices.DeleteFunc(slices.Clone(s.Distinct), func(text string) bool {
 		f, _ := decode.Number(text)
@@ -152,7 +152,7 @@ func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 		if !vocab.Frequency.MatchString(o.Name) { // a frequency has more decimals than other values
 			maxProven = max(maxProven, proved)
 		}
-		// the temperatures of a device share one scale
+		// The temperatures of a device share one scale.
 		if thermal && vocab.Temperature.MatchString(o.Name) && traits.LooksScaled(s, o) {
 			by = max(by, proved)
 		}
@@ -166,7 +166,7 @@ func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 		return 10
 	case by > 1 || !hasEvidence || !traits.LooksScaled(s, c):
 		return by
-	case ambientTenths && variesBelow(c.Stats, -maxUsualDegrees): // freezers among fridges
+	case ambientTenths && variesBelow(c.Stats, -maxUsualDegrees): // there are freezers among the fridges
 		return 10
 	case ambientTenths:
 		return divisorFor(c.Stats, maxUsualDegrees)
@@ -178,7 +178,8 @@ func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 	return 1
 }
 
-// hasFewHotTemperatures reports that few temperatures exceed three digits. Then all are in tenths, and those few are in a fire.
+// hasFewHotTemperatures reports whether at most a quarter of the scaled temperatures exceed three digits. Then all are
+// in tenths, and those few are measured in a fire.
 func hasFewHotTemperatures(s *model.Stream) bool {
 	low, high := 0, 0
 	for i := range s.Columns {
@@ -192,7 +193,8 @@ func hasFewHotTemperatures(s *model.Stream) bool {
 	return low >= 3*high
 }
 
-// hasDecimalSibling reports a temperature beside one with decimals. It is something else, such as an error code.
+// hasDecimalSibling reports whether c is named like a temperature, beside one with decimals. It is then something else,
+// such as an error code.
 func hasDecimalSibling(s *model.Stream, c *model.Column) bool {
 	return vocab.Temperature.MatchString(c.Name) && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 		if o.Type != "DOUBLE" || !vocab.Temperature.MatchString(o.Name) {

@@ -21,17 +21,17 @@ import (
 // usual reading, as 0 and the end of a scale can be.
 
 const (
-	unknownCSQ, maxCSQ            = 99, 31 // signal quality of a modem
+	unknownCSQ, maxCSQ            = 99, 31 // values of a modem's signal quality
 	unknownHeading, unknownCourse = 511, 3601
 
-	minSentinelGap    = 5  // distance from the other readings
+	minSentinelGap    = 5  // the smallest distance from the other readings
 	minWarmDegrees    = 15 // above this, a sudden 0 is not a temperature
 	minOutdoorDegrees = -60
 	maxHumidity       = 110
 	minRangeEnd       = 1000 // full-scale values from here to maxRangeEnd may be real readings
 	maxRangeEnd       = 30000
 	minMeterReading   = 100
-	maxMeterGrowth    = 1.01 // factor over the sample
+	maxMeterGrowth    = 1.01 // the largest factor over the whole sample
 )
 
 // findSentinels finds the sentinel values of each measurement, and removes the certain ones from its Min and Max.
@@ -82,7 +82,8 @@ func ValuesOf(list []float64) *payload.Stats {
 	return v
 }
 
-// mayBeSentinel reports a possible value that devices also use as a sentinel. name is the column's quantity name.
+// mayBeSentinel reports whether f is a possible value that devices also use as a sentinel. name is the column's
+// quantity name.
 func mayBeSentinel(s *model.Stream, c *model.Column, name string, f float64) bool {
 	isStatus := c.IsDiagnostic() || c.IsFlag() || strings.HasPrefix(name, "is_")
 	if isStatus || (f == -1 && c.IsCode()) {
@@ -106,7 +107,8 @@ func mayBeSentinel(s *model.Stream, c *model.Column, name string, f float64) boo
 	return false
 }
 
-// sentinelOf compares a value with the other readings of its device, or of all devices if it has no others.
+// sentinelOf reports whether f is a sentinel. It compares f with the other readings in its device's series, or with
+// those of all devices if that has no others.
 func sentinelOf(s *model.Stream, c *model.Column, f float64, series []float64, allSeries [][]float64) (sentinel model.Sentinel, ok bool) {
 	name := traits.QuantityName(s, c)
 	sent := c.RawNumber(f)
@@ -163,8 +165,8 @@ func sentinelOf(s *model.Stream, c *model.Column, f float64, series []float64, a
 	return sentinel, others.Count > 0 && (f > others.Max+minDistance || f < others.Min-minDistance)
 }
 
-// resumesAfterZero reports a meter that sends 0 and then returns to its total, as after a restart of its reader. A meter
-// that was reset stays low.
+// resumesAfterZero reports whether a meter sends 0 and then returns to its total, as after a restart of its reader. A
+// meter that was reset stays low.
 func resumesAfterZero(series []float64) bool {
 	rest := slices.DeleteFunc(slices.Clone(series), func(f float64) bool { return f == 0 })
 	last := series[len(series)-1]
@@ -175,10 +177,11 @@ func resumesAfterZero(series []float64) bool {
 // allSegmentsLit matches what a seven-segment display shows with all segments lit.
 var allSegmentsLit = vocab.Compile(`^-?888\.?8+$`)
 
-// allBitsSet is what Modbus, CAN and Zigbee send in a register that has no value.
+// allBitsSet lists what Modbus, CAN and Zigbee send in a register that has no value.
 var allBitsSet = []float64{math.MaxInt16, math.MaxUint16, math.MaxInt32, math.MaxUint32}
 
-// isImpossible reports a physically impossible value, or a "no sensor" code in a column that has no other value.
+// isImpossible reports whether f is a physically impossible value, or a "no sensor" code in a column that has no other
+// value.
 func isImpossible(s *model.Stream, c *model.Column, f float64) bool {
 	name := traits.QuantityName(s, c)
 	sent := c.RawNumber(f)
@@ -190,7 +193,7 @@ func isImpossible(s *model.Stream, c *model.Column, f float64) bool {
 		noCourse := f == unknownCourse && c.Stats.Max == f && !c.Stats.Integers
 		negative := f == -1 && c.Stats.Min == f
 		return f == unknownHeading || noCourse || negative
-	case fullByte && vocab.BatteryCharge.MatchString(name) && traits.IsLoRa(s): // LoRaWAN: not measured
+	case fullByte && vocab.BatteryCharge.MatchString(name) && traits.IsLoRa(s): // in LoRaWAN, this means not measured
 		return true
 	case humidity && f < 0:
 		return true

@@ -17,11 +17,11 @@ func WithValidity(s *model.Stream, e *model.Readings) *model.Stream {
 	return s
 }
 
-// scaling is how the numbers of a stream are to be converted. The maps are by column name.
+// scaling describes how the numbers of a stream are to be converted. The maps are keyed by column name.
 type scaling struct {
-	converted map[string]model.Column // replacements that convert several units into one
-	dropped   []string                // unit columns that these make redundant
-	divisors  map[string]float64      // guessed
+	converted map[string]model.Column // the replacements that convert several units into one
+	dropped   []string                // the unit columns that these make redundant
+	divisors  map[string]float64      // the guessed divisors
 	model.Report
 }
 

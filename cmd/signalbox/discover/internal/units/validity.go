@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	disconnectedProbe = -127 // sent for a disconnected DS18B20, the most common probe
+	disconnectedProbe = -127 // what a disconnected DS18B20, the most common probe, sends
 	maxLoRaDegrees    = 150  // below this, 327.67 cannot be a reading
-	coldestMargin     = 9    // degrees that readings must stay above payload.Coldest
+	coldestMargin     = 9    // the degrees by which readings must stay above payload.Coldest
 )
 
 // setValidity sets the conditions under which measurements and positions are valid.
@@ -41,19 +41,19 @@ func setValidity(s *model.Stream) {
 		arrivesAlone := c.From == "$" || c.When != nil
 		if other != nil && arrivesAlone && vocab.Position.MatchString(c.Name) {
 			conditions = append(conditions, sql.QuoteName(c.Name)+" <> 0")
-		} else if other != nil { // a receiver without a fix, a sensor that does not answer
+		} else if other != nil { // both are 0 if a receiver has no fix, or a sensor does not answer
 			conditions = append(conditions,
 				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(other.Name)))
 		}
 
 		isAltitude := vocab.Altitude.MatchString(c.Name) && c.Type == "DOUBLE" && c.When == nil
-		if isAltitude && len(positions) == 2 && len(s.Drafts) == 1 { // also 0 without a fix
+		if isAltitude && len(positions) == 2 && len(s.Drafts) == 1 { // the altitude is also 0 without a fix
 			conditions = append(conditions,
 				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(positions[0].Name)))
 		}
 
 		moderateDecimals := !c.Stats.Integers && c.Stats.Max < maxLoRaDegrees
-		if traits.IsTemperature(s, c) && moderateDecimals && traits.IsLoRa(s) { // 0x7FFF in hundredths
+		if traits.IsTemperature(s, c) && moderateDecimals && traits.IsLoRa(s) { // exclude 0x7FFF in hundredths
 			conditions = append(conditions, sql.QuoteName(c.Name)+" NOT IN (327.6, 327.67)")
 		}
 
