@@ -71,7 +71,8 @@ func (t *Draft) HasColumn(name string) bool {
 // Clone returns a copy whose sources and columns can be changed. It shares the group.
 func (t *Draft) Clone() *Draft {
 	out := *t
-	out.Sources, out.Columns = slices.Clone(t.Sources), slices.Clone(t.Columns)
+	out.Sources = slices.Clone(t.Sources)
+	out.Columns = slices.Clone(t.Columns)
 	return &out
 }
 
@@ -277,12 +278,21 @@ func (t *Draft) Mapping() decode.Mapping {
 		return m
 	}
 
-	m.Format, m.Separator, m.Stream, m.Rows, m.Time, m.Where, m.Values = cmp.Or(t.Format.Packed, t.Format.Name),
-		t.Format.Separator, t.Stream, t.Rows, t.Time, t.Where, t.LineLength()+t.headerLength()+t.frameLength()
+	m.Format = cmp.Or(t.Format.Packed, t.Format.Name)
+	m.Separator = t.Format.Separator
+	m.Stream = t.Stream
+	m.Rows = t.Rows
+	m.Time = t.Time
+	m.Values = t.LineLength() + t.headerLength() + t.frameLength()
+
+	m.Where = t.Where
 	if t.Keyless != "" && t.Rows != "" { // Where would apply to the rows, which may list the devices
 		m.Where = ""
 	}
-	m.Schema, m.Message, m.Nodes = t.Format.Schema, t.Format.Message, t.sparkplugNodes()
+
+	m.Schema = t.Format.Schema
+	m.Message = t.Format.Message
+	m.Nodes = t.sparkplugNodes()
 
 	// A live message does not show whether the broker retains it.
 	if t.Time.From == "received" || t.Time.Will != "" ||

@@ -82,7 +82,8 @@ func (a *Addition) inheritSettings(m *decode.Mapping) {
 			m.MaxBytes = 0
 		}
 
-		m.Time.Clock, m.Time.Else = strings.TrimPrefix(m.Time.Clock, "right"), strings.TrimPrefix(m.Time.Else, "received")
+		m.Time.Clock = strings.TrimPrefix(m.Time.Clock, "right")
+		m.Time.Else = strings.TrimPrefix(m.Time.Else, "received")
 		defaultTime := "$.time"
 		if slices.Contains([]string{"csv", "pairs", "text", "bytes"}, m.Format) {
 			defaultTime = "received"

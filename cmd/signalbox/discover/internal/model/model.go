@@ -67,7 +67,8 @@ func HaveDecimalComma(texts []string) bool {
 		allColons = allColons && strings.TrimSpace(m[2]) != ""
 		allTenths = allTenths && len(m[4]) == 1
 		names[m[1]] = true
-		anySign, largeDigit = anySign || m[3] != "", largeDigit || m[4] > "3" // smaller digits may be states
+		anySign = anySign || m[3] != ""
+		largeDigit = largeDigit || m[4] > "3" // smaller digits may be states
 	}
 
 	likeReadings := anySign || (largeDigit && len(names) > 1)

@@ -138,7 +138,8 @@ func (s *Stream) ReadingsUpTo(batches []*column.Batch, limit int) *Readings {
 			if instantByTime[t] == 0 {
 				instantByTime[t] = i<<instantBits + len(instantByTime) + 1
 			}
-			e.Instants, e.Times = append(e.Instants, instantByTime[t]), append(e.Times, time.Unix(0, t))
+			e.Instants = append(e.Instants, instantByTime[t])
+			e.Times = append(e.Times, time.Unix(0, t))
 		}
 
 		for j, c := range s.Columns {

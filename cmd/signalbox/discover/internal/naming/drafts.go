@@ -76,7 +76,8 @@ func NewColumn(t *model.Draft, s model.Candidate, name string) model.Column {
 		}
 	}
 
-	c.Required, c.Raw = (t.Shared && s.From == "$") || s.From == t.Needs, t.Format == model.RawForm && s.From == "$"
+	c.Required = (t.Shared && s.From == "$") || s.From == t.Needs
+	c.Raw = t.Format == model.RawForm && s.From == "$"
 
 	plainText := s.From == "$" && t.Format.Name == "text" && c.Type == "STRING"
 	words := plainText && (s.Stats.Words > 0 || traits.AlarmsInWords(&c))

@@ -113,8 +113,10 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 			parent := strings.Join(s.Names[:len(s.Names)-1], "/")
 			if last > 0 {
 				// In a battery's t, v and p, the v is a voltage, not a generic value.
-				quantity := (numericFields[parent] > 2 && vocab.GenericValue.MatchString(parts[last])) || parts[last] == "V"
-				state := hasOtherFields[parent] && vocab.StateWord.MatchString(parts[last]) && s.Stats.ColumnType("") != "DOUBLE"
+				quantity := (numericFields[parent] > 2 && vocab.GenericValue.MatchString(parts[last])) ||
+					parts[last] == "V"
+				state := hasOtherFields[parent] && vocab.StateWord.MatchString(parts[last]) &&
+					s.Stats.ColumnType("") != "DOUBLE"
 				if quantity || state {
 					parts = append(slices.Clone(parts[:last]), parts[last]+"_")
 				}

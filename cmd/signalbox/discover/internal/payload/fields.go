@@ -62,7 +62,8 @@ type Sample struct {
 
 // Add records a value and, if it is an object, the values of its fields.
 func (f *Field) Add(v *decode.Value, received time.Time) {
-	switch f.Count++; v.Kind {
+	f.Count++
+	switch v.Kind {
 	case decode.Array:
 		f.Arrays = append(f.Arrays, Container{v, received})
 	case decode.Object:

@@ -146,7 +146,9 @@ func (s *Stats) Add(v decode.Value, received time.Time) {
 	text := strings.TrimSpace(v.Text)
 	s.Blanks = s.Blanks || text != v.Text
 	if s.Distinct == nil {
-		s.Integers, s.Min, s.Max, s.SentinelCounts = true, math.Inf(1), math.Inf(-1), map[float64]int{}
+		s.Integers = true
+		s.Min, s.Max = math.Inf(1), math.Inf(-1)
+		s.SentinelCounts = map[float64]int{}
 	}
 
 	if slices.Contains(s.Distinct, text) {
@@ -175,7 +177,9 @@ func (s *Stats) Add(v decode.Value, received time.Time) {
 	onlyFailures := s.Failures > 0 && s.Words == s.Failures
 	measured := s.Min <= s.Max && (!s.Integers || s.Min < s.Max)
 	if onlyFailures && measured { // among measurements, failure words count as n/a
-		s.Words, s.Failures, s.Unknown = 0, 0, s.Unknown+s.Failures
+		s.Unknown += s.Failures
+		s.Words = 0
+		s.Failures = 0
 	}
 }
 
@@ -233,7 +237,8 @@ func (s *Stats) addNumber(v decode.Value, text string, f float64) {
 	}
 
 	if f != math.Trunc(f) || strings.ContainsAny(text, ".eE") {
-		s.Integers, s.ZeroFraction = false, f == math.Trunc(f) && (s.Integers || s.ZeroFraction)
+		s.ZeroFraction = f == math.Trunc(f) && s.AreIntegral()
+		s.Integers = false
 	}
 	s.beyondFloat64 = s.beyondFloat64 || math.Abs(f) > maxExactInteger
 

@@ -66,7 +66,8 @@ func measurandColumns(s *model.Stream, e *model.Readings, keyFixed bool) (by, re
 
 	for n, k := range by {
 		if at := traits.SharedWords(s, e, k, traits.Without(keys, k)); at >= 0 && s.Columns[k].Key {
-			by[n], redundant = at, append(redundant, k)
+			by[n] = at
+			redundant = append(redundant, k)
 		}
 	}
 
@@ -187,7 +188,8 @@ func splitKey(s *model.Stream, e *model.Readings) (by, redundant []int) {
 			cutColumn(&whole, names, measurement, t.FreeName("measurement", "quantity"))}
 		added[0].Key = true
 		if len(added[1].Stats.Distinct) <= model.MaxProperties {
-			s.Columns, t.Columns = append(s.Columns, added...), append(t.Columns, added...)
+			s.Columns = append(s.Columns, added...)
+			t.Columns = append(t.Columns, added...)
 			return []int{len(s.Columns) - 1}, []int{k}
 		}
 	}

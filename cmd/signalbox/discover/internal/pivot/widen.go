@@ -177,7 +177,8 @@ func (a *pivoter) pivot(s *model.Stream, by, redundant []int, explicit bool) (bo
 	devices := slices.DeleteFunc(s.KeyIndexes(), func(k int) bool {
 		return slices.Contains(by, k) || slices.Contains(redundant, k)
 	})
-	p, valueless := &model.Pivot{Said: explicit, Rekeyed: redundant != nil && !explicit}, len(traits.ValueIndexes(s)) == 0
+	p := &model.Pivot{Said: explicit, Rekeyed: redundant != nil && !explicit}
+	valueless := len(traits.ValueIndexes(s)) == 0
 	for _, m := range s.GroupByName(e, by) {
 		p.Names = append(p.Names, m.Name)
 	}
@@ -357,7 +358,8 @@ func staleNames(s *model.Stream, e *model.Readings, by []int) (names []string) {
 // filledWithoutName returns the columns that have a value in a reading without a name. No pivoted column gets it.
 func filledWithoutName(s *model.Stream, e *model.Readings, by, columns []int) (out []model.Column) {
 	for _, i := range columns {
-		if slices.ContainsFunc(AllRows(e), func(row int) bool { return e.Text(i, row) != "" && !hasAnyValue(e, by, row) }) {
+		hasValueOnly := func(row int) bool { return e.Text(i, row) != "" && !hasAnyValue(e, by, row) }
+		if slices.ContainsFunc(AllRows(e), hasValueOnly) {
 			out = append(out, s.Columns[i])
 		}
 	}
@@ -427,7 +429,10 @@ func variesPerName(s *model.Stream, e *model.Readings, i int, keys []int) bool {
 // sometimes.
 func withUnitColumn(s *model.Stream, e *model.Readings, by []int) []int {
 	for i := range s.Columns {
-		onlySometimes := func(m model.Measurement) bool { n := e.ValuesIn(i, m.Rows).Count; return n > 0 && n < len(m.Rows) }
+		onlySometimes := func(m model.Measurement) bool {
+			n := e.ValuesIn(i, m.Rows).Count
+			return n > 0 && n < len(m.Rows)
+		}
 		candidate := s.Columns[i].IsUnitColumn() && !slices.Contains(by, i) && len(s.Drafts) == 1
 		if candidate && !slices.ContainsFunc(s.GroupByName(e, by), onlySometimes) {
 			return append(slices.Clone(by), i)
@@ -455,7 +460,8 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, so
 		for _, i := range sourceColumns {
 			long, v := &s.Columns[i], e.ValuesIn(i, m.Rows)
 			// A name without any value may be a probe that is not connected yet, so it gets a column too.
-			if first && !slices.ContainsFunc(sourceColumns, func(i int) bool { return e.ValuesIn(i, m.Rows).Count > 0 }) {
+			hasValues := func(i int) bool { return e.ValuesIn(i, m.Rows).Count > 0 }
+			if first && !slices.ContainsFunc(sourceColumns, hasValues) {
 				v.Add(decode.Value{}, time.Time{})
 			}
 			if explicit && isAlarmField(long) { // there may have been no alarm so far
@@ -495,7 +501,8 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, so
 	}
 
 	for i, name := range naming.ColumnNames(sources, taken) {
-		made, c := out[i], naming.NewColumn(s.Drafts[0], sources[i], name)
+		made := out[i]
+		c := naming.NewColumn(s.Drafts[0], sources[i], name)
 		if c.Stats.Count == c.Stats.Nulls+c.Stats.Unknown+c.Stats.Failures && made.PivotOf.Type == "DOUBLE" {
 			c.Type = "DOUBLE"
 		}
@@ -518,7 +525,8 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, so
 		c.Else = ""
 		if explicit && isAlarmField(made.PivotOf) {
 			clearedByNull := made.PivotOf.Type == "STRING" && made.PivotOf.Stats.Nulls > 0 && len(s.Drafts) == 1
-			c.Else, c.EndsWithName = made.PivotOf.Else, traits.IsCleared(s, made.PivotOf) || clearedByNull
+			c.Else = made.PivotOf.Else
+			c.EndsWithName = traits.IsCleared(s, made.PivotOf) || clearedByNull
 		}
 
 		out[i] = c

@@ -54,7 +54,8 @@ func WriteStream(s *model.Stream, b *strings.Builder) {
 		if i == len(all)-1 {
 			comma = ""
 		}
-		writeCommented(b, fmt.Sprintf("  %s %s%s", sql.QuoteName(c.Name), c.Type, comma), "--", summarizeValues(c.Stats, c.Type))
+		writeCommented(b, fmt.Sprintf("  %s %s%s", sql.QuoteName(c.Name), c.Type, comma), "--",
+			summarizeValues(c.Stats, c.Type))
 	}
 	b.WriteString(")" + sql.KeyOption(s.Keys()) + ";\n")
 }
@@ -125,8 +126,8 @@ func valueTimeSQL(s *model.Stream, value *model.Column) string {
 	const earlierOf = "CASE WHEN %s < %s THEN %[1]s ELSE %[2]s END"
 
 	if clock := value.Clock.Column; clock != "" {
-		return fmt.Sprintf(earlierOf, fmt.Sprintf("max_by(%s, time) FILTER (WHERE %[1]s IS NOT NULL)", sql.QuoteName(clock)),
-			last(value))
+		latestClock := fmt.Sprintf("max_by(%s, time) FILTER (WHERE %[1]s IS NOT NULL)", sql.QuoteName(clock))
+		return fmt.Sprintf(earlierOf, latestClock, last(value))
 	}
 	if c := traits.ClockBeside(s, value); c != nil {
 		return fmt.Sprintf(earlierOf, last(c), last(value))
@@ -165,7 +166,8 @@ func orFirstSeenSQL(s *model.Stream, last string, c *model.Column) string {
 // topic has one too.
 func hasProbeSQL(s *model.Stream, value *model.Column) string {
 	// Every freezer has a probe.
-	if slices.ContainsFunc(s.Keys(), vocab.IsKind) && (traits.IsTemperature(s, value) || vocab.OwnProbe.MatchString(value.Name)) {
+	if slices.ContainsFunc(s.Keys(), vocab.IsKind) &&
+		(traits.IsTemperature(s, value) || vocab.OwnProbe.MatchString(value.Name)) {
 		return "true"
 	}
 

@@ -303,7 +303,8 @@ func (f *Input) PageYAML() string {
 			units[c.Name] = c.DisplayUnit
 		}
 		if c := s.MainValue(); c != nil && example == "" {
-			example, limit = c.Name, prose.Number(model.SuggestedLimit(c.Stats.Min, c.Stats.Max))
+			example = c.Name
+			limit = prose.Number(model.SuggestedLimit(c.Stats.Min, c.Stats.Max))
 		}
 	}
 

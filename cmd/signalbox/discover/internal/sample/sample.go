@@ -49,7 +49,8 @@ func Read(messages []recording.Message, in Input) (_ *Result, err error) {
 		}
 	}
 
-	a.Samples, a.Described = make([]payload.Sample, len(messages)), catalog.Descriptions(messages)
+	a.Described = catalog.Descriptions(messages)
+	a.Samples = make([]payload.Sample, len(messages))
 	for i := range messages {
 		a.Samples[i] = a.sample(&messages[i])
 	}

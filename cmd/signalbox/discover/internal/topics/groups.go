@@ -177,9 +177,8 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 
 	var text []payload.Sample
 	textFormats := map[payload.Format]bool{}
-	if isSpacedPairs := func(s payload.Sample) bool {
-		return s.Format.Name == "pairs" && s.Format.Separator == " "
-	}; slices.ContainsFunc(g.Samples, isSpacedPairs) {
+	isSpacedPairs := func(s payload.Sample) bool { return s.Format.Name == "pairs" && s.Format.Separator == " " }
+	if slices.ContainsFunc(g.Samples, isSpacedPairs) {
 		for i, s := range g.Samples { // read ambiguous payloads like the others
 			if t := s.As("pairs", " "); s.Format.Name != "json" && payload.AreSpoken(t.Docs) {
 				g.Samples[i] = t
@@ -187,9 +186,8 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 		}
 	}
 
-	if at := slices.IndexFunc(g.Samples, func(s payload.Sample) bool {
-		return s.Format.Name == "pairs" && s.Format.Separator != ""
-	}); at >= 0 {
+	isSeparatedPairs := func(s payload.Sample) bool { return s.Format.Name == "pairs" && s.Format.Separator != "" }
+	if at := slices.IndexFunc(g.Samples, isSeparatedPairs); at >= 0 {
 		for i, s := range g.Samples { // a payload with a single pair has no separator
 			if separator := g.Samples[at].Format.Separator; s.Format.Name != "json" &&
 				vocab.Pair.MatchString(strings.TrimRight(string(s.Payload), separator)) && s.Format.Separator == "" {
@@ -227,9 +225,8 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	part := *g
 	part.Format = text[0].Format
 	part.Samples = text
-	if sameFormat := slices.DeleteFunc(slices.Clone(text), func(s payload.Sample) bool {
-		return s.Format != part.Format
-	}); part.Format.Name == "pairs" && len(sameFormat)*4 >= len(text)*3 { // the others are greetings at startup
+	sameFormat := slices.DeleteFunc(slices.Clone(text), func(s payload.Sample) bool { return s.Format != part.Format })
+	if part.Format.Name == "pairs" && len(sameFormat)*4 >= len(text)*3 { // the others are greetings at startup
 		part.Samples = sameFormat
 		textFormats = nil
 	}

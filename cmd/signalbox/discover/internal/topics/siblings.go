@@ -199,7 +199,8 @@ func alikeValues(x, y *Node, p, q *payload.Stats, measured bool) bool {
 		return false
 	}
 	if measured { // but water/cold and water/hot of each flat are not devices
-		return !bothUnderSeveralParents(x, y) || !vocab.SideName.MatchString(x.Text) || !vocab.SideName.MatchString(y.Text)
+		twoSides := vocab.SideName.MatchString(x.Text) && vocab.SideName.MatchString(y.Text)
+		return !bothUnderSeveralParents(x, y) || !twoSides
 	}
 
 	m := (p.Min + p.Max) / 2

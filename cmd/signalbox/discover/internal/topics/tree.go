@@ -174,7 +174,8 @@ func (n *Node) markQuantities() {
 		if !sharedWord || one == nil || one.plain == nil {
 			continue
 		}
-		candidates, types[one.plain.ColumnType("")] = append(candidates, k), true
+		candidates = append(candidates, k)
+		types[one.plain.ColumnType("")] = true
 		if one.plain.Min <= one.plain.Max {
 			numeric = append(numeric, k)
 		}
@@ -271,7 +272,12 @@ func (a *grouper) groupChildren(n *Node, levels []model.Level) (out []*Node) {
 		i := slices.IndexFunc(sets, func(set []*Node) bool { return !k.Rest && !set[0].Rest && a.alike(n, set[0], k) })
 		if i < 0 {
 			sets = append(sets, []*Node{k})
-		} else if sets[i] = append(sets[i], k); len(sets[i][0].shapes()) < len(k.shapes()) { // compare with the one that has most topics
+			continue
+		}
+
+		// Keep the node with the most topics first, because later siblings are compared with it.
+		sets[i] = append(sets[i], k)
+		if len(sets[i][0].shapes()) < len(k.shapes()) {
 			last := len(sets[i]) - 1
 			sets[i][0], sets[i][last] = sets[i][last], sets[i][0]
 		}
@@ -545,7 +551,8 @@ func mergeHomonyms(sets [][]*Node) [][]*Node {
 		}) {
 			continue
 		}
-		if at := slices.IndexFunc(sets, func(set []*Node) bool { return words[0].matchesDevices(set) }); at >= 0 && at != i {
+		at := slices.IndexFunc(sets, func(set []*Node) bool { return words[0].matchesDevices(set) })
+		if at >= 0 && at != i {
 			sets[at] = append(sets[at], words...)
 			sets[i] = nil
 		}

@@ -285,7 +285,8 @@ func Toggles(s *model.Stream, e *model.Readings, keys []int, add ...int) bool {
 		}
 		pairsBefore, repeatsBefore := e.Repeats(i, keys)
 		repeatsOften := repeatsBefore > 1 && repeatsBefore*5 >= pairsBefore
-		if pairs, repeatsAfter := e.Repeats(i, slices.Concat(keys, add)); repeatsOften && repeatsAfter == 0 && pairs >= minPairs {
+		pairs, repeatsAfter := e.Repeats(i, slices.Concat(keys, add))
+		if repeatsOften && repeatsAfter == 0 && pairs >= minPairs {
 			return true
 		}
 	}
@@ -441,7 +442,8 @@ func GoesRound(list []float64) bool {
 	least, _ := distanceRange(1)
 	const maxPeriod, minCycles, minContrast = 4, 3, 4
 	for n := 2; n <= maxPeriod && len(list) >= minCycles*n; n++ {
-		if _, most := distanceRange(n); least > minContrast*most && least > model.MinJump*math.Abs(list[0]) && least > 0 {
+		_, most := distanceRange(n)
+		if least > minContrast*most && least > model.MinJump*math.Abs(list[0]) && least > 0 {
 			return true
 		}
 	}

@@ -146,7 +146,8 @@ func AreMeasurands(s *model.Stream, e *model.Readings, k int, rest, values []int
 		return vocab.QuantityOf(name) == "" && !vocab.IsKnownWord(name)
 	})
 
-	splitsDevices, sharedByDevices := e.GroupCount(append(slices.Clone(rest), k)) > e.GroupCount(rest), e.Shared(rest, k)
+	splitsDevices := e.GroupCount(append(slices.Clone(rest), k)) > e.GroupCount(rest)
+	sharedByDevices := e.Shared(rest, k)
 	devices := NamesDevices(c)
 	partField := !c.InTopic && RankByName(*c) == model.RankPart
 	likeIDs := c.Stats.AreIDs() || (len(known) < len(words) && c.Name != "identifier")
@@ -251,8 +252,8 @@ func Differences(s *model.Stream, e *model.Readings, k int, rest, valueColumns [
 			}
 
 			name := e.Codes[k][m.Rows[0]]
-			sizesUnreliable = sizesUnreliable ||
-				slices.ContainsFunc(byName[name], func(o *payload.Stats) bool { return isMuchLarger(o, v) || isMuchLarger(v, o) })
+			otherSize := func(o *payload.Stats) bool { return isMuchLarger(o, v) || isMuchLarger(v, o) }
+			sizesUnreliable = sizesUnreliable || slices.ContainsFunc(byName[name], otherSize)
 			byName[name] = append(byName[name], v)
 			byDevice[device] = append(byDevice[device], current)
 			break

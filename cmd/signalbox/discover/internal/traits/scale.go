@@ -117,7 +117,10 @@ func SetOffset(c *model.Column, plus float64) {
 		if by := cmp.Or(c.Divide, 1); v.Sentinel != 0 { // this must match the agent's arithmetic exactly
 			v.Sentinel = (round(v.Sentinel*by) + float64(plus*by)) / by
 		}
-		v.Min, v.Max, c.Stats, c.Plus = round(v.Min+plus), round(v.Max+plus), &v, plus
+		v.Min = round(v.Min + plus)
+		v.Max = round(v.Max + plus)
+		c.Stats = &v
+		c.Plus = plus
 	}
 }
 

@@ -29,7 +29,8 @@ func Positions(s *model.Stream) (out []*model.Column) {
 func OtherCoordinate(s *model.Stream, c *model.Column) *model.Column {
 	prefix, latitude, ok := Coordinate(c)
 	for i := 0; ok && i < len(s.Columns); i++ {
-		if otherPrefix, otherIsLatitude, ok := Coordinate(&s.Columns[i]); ok && otherPrefix == prefix && otherIsLatitude != latitude {
+		otherPrefix, otherIsLatitude, isCoordinate := Coordinate(&s.Columns[i])
+		if isCoordinate && otherPrefix == prefix && otherIsLatitude != latitude {
 			return &s.Columns[i]
 		}
 	}

@@ -47,7 +47,8 @@ func valueOfUnit(s *model.Stream, unit *model.Column) int {
 // column by a new name.
 func isOverridden(l model.SettingList, s *model.Stream, value, unit *model.Column) bool {
 	return slices.ContainsFunc(l, func(setting model.Setting) bool {
-		own := setting.Column == value.Name || (setting.Column != model.TimeColumn && !s.Drafts[0].HasColumn(setting.Column))
+		own := setting.Column == value.Name ||
+			(setting.Column != model.TimeColumn && !s.Drafts[0].HasColumn(setting.Column))
 		setsValue := own && slices.Contains([]string{"unit", "from", "type"}, setting.Key)
 		return setting.Stream == s.Name && (setting.Column == unit.Name || setsValue)
 	})
@@ -56,7 +57,8 @@ func isOverridden(l model.SettingList, s *model.Stream, value, unit *model.Colum
 // convertToOneUnit converts a column in mixed units, such as W and kW, to the one with the shortest name, whatever the
 // order of arrival. It reports false if a value has no unit or an incompatible one.
 func convertToOneUnit(c *model.Column, e *model.Readings, valueIndex, unitIndex int, unit *model.Column) bool {
-	target := slices.MinFunc(unit.Stats.Distinct, func(x, y string) int { return cmp.Or(len(x)-len(y), cmp.Compare(x, y)) })
+	shortestFirst := func(x, y string) int { return cmp.Or(len(x)-len(y), cmp.Compare(x, y)) }
+	target := slices.MinFunc(unit.Stats.Distinct, shortestFirst)
 	factors := map[string]float64{}
 	var numbers []float64
 	for row, code := range e.Codes[valueIndex] {
@@ -75,6 +77,11 @@ func convertToOneUnit(c *model.Column, e *model.Readings, valueIndex, unitIndex 
 		numbers = append(numbers, catalog.Rounded(e.Numbers[valueIndex][row]*factor))
 	}
 
-	c.Unit, c.Units, c.UnitFrom, c.DisplayUnit, c.Stats, c.Scaled = target, factors, unit.From, target, ValuesOf(numbers), true
+	c.Unit = target
+	c.Units = factors
+	c.UnitFrom = unit.From
+	c.DisplayUnit = target
+	c.Stats = ValuesOf(numbers)
+	c.Scaled = true
 	return true
 }

@@ -64,8 +64,9 @@ func findSentinels(s *model.Stream, e *model.Readings) {
 		}
 
 		if sentinelSQL(c) != "" {
-			v, rest := *c.Stats,
-				ValuesOf(slices.DeleteFunc(slices.Concat(allSeries...), func(f float64) bool { return traits.LeavesOut(c, f) }))
+			isSentinel := func(f float64) bool { return traits.LeavesOut(c, f) }
+			rest := ValuesOf(slices.DeleteFunc(slices.Concat(allSeries...), isSentinel))
+			v := *c.Stats
 			v.Min = rest.Min
 			v.Max = rest.Max
 			c.Stats = &v
@@ -109,7 +110,8 @@ func mayBeSentinel(s *model.Stream, c *model.Column, name string, f float64) boo
 
 // sentinelOf reports whether f is a sentinel. It compares f with the other readings in its device's series, or with
 // those of all devices if that has no others.
-func sentinelOf(s *model.Stream, c *model.Column, f float64, series []float64, allSeries [][]float64) (sentinel model.Sentinel, ok bool) {
+func sentinelOf(s *model.Stream, c *model.Column, f float64, series []float64,
+	allSeries [][]float64) (sentinel model.Sentinel, ok bool) {
 	name := traits.QuantityName(s, c)
 	sent := c.RawNumber(f)
 	isTotal := vocab.MeterReadingTerm.MatchString(name) && !vocab.PeriodTerm.MatchString(name)

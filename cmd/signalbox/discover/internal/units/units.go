@@ -48,7 +48,8 @@ func ChooseScaling(s *model.Stream, e *model.Readings, settings model.SettingLis
 			out.Note(model.MixedUnits, s.Name, "stream `%s`: column `%s` arrives in several units (e.g. %s). "+
 				"All values are converted to %s. No action is needed",
 				s.Name, c.Name, unit.Stats.Examples(), c.Unit)
-			out.converted[c.Name], out.dropped = *c, append(out.dropped, unit.Name)
+			out.converted[c.Name] = *c
+			out.dropped = append(out.dropped, unit.Name)
 		}
 	}
 

@@ -49,7 +49,8 @@ func setValidity(s *model.Stream) {
 		isAltitude := vocab.Altitude.MatchString(c.Name) && c.Type == "DOUBLE" && c.When == nil
 		if isAltitude && len(positions) == 2 && len(s.Drafts) == 1 { // the altitude is also 0 without a fix
 			conditions = append(conditions,
-				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(positions[0].Name)))
+				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name),
+					sql.QuoteName(positions[0].Name)))
 		}
 
 		moderateDecimals := !c.Stats.Integers && c.Stats.Max < maxLoRaDegrees

@@ -39,7 +39,8 @@ func AreAspects(names []string, nested bool) bool {
 				isFiller := !family[w] && (w == "air" || IsKnownWord(w))
 				return occurrences[w] == len(names) || isFiller
 			})
-			if len(distinguishing) > 0 && !slices.ContainsFunc(distinguishing, func(w string) bool { return !family[w] }) {
+			outsideFamily := func(w string) bool { return !family[w] }
+			if len(distinguishing) > 0 && !slices.ContainsFunc(distinguishing, outsideFamily) {
 				aspects[strings.Join(words, "_")] = true
 			}
 		}

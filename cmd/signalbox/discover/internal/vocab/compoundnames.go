@@ -22,7 +22,8 @@ func CutNames(names []string) (device, measurement string) {
 		var heads, tails []string
 		for _, name := range names {
 			if head, tail, _ := strings.Cut(name[len(prefix):], separator); head != "" && tail != "" {
-				heads, tails = append(heads, head), append(tails, tail)
+				heads = append(heads, head)
+				tails = append(tails, tail)
 			}
 		}
 		if len(heads) < len(names) {
