@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"signalbox/core/api"
+	"signalbox/core/client"
 	"signalbox/core/cluster/members"
 	"signalbox/core/cluster/nodecert"
 	"signalbox/core/fsm"
@@ -30,13 +31,13 @@ func (n *Node) access(p *parts) (*api.Access, error) {
 
 	var token string
 	token, a.Key = api.NewKey()
-	p.keyFile = api.KeyFile{Token: token}
+	p.keyFile = client.KeyFile{Token: token}
 	return a, n.writeKey(p)
 }
 
 // writeKey writes admin.key if its content has changed.
 func (n *Node) writeKey(p *parts) error {
-	key := api.KeyFile{Core: n.URL(), Token: p.keyFile.Token}
+	key := client.KeyFile{Core: n.URL(), Token: p.keyFile.Token}
 	if cert := n.cert.Current(); cert != nil {
 		ca, err := certs.Read(n.cfg.TLSCA)
 		if err != nil {

@@ -10,14 +10,14 @@ import (
 	"testing"
 
 	"signalbox/core"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/sinks"
 )
 
 // backup asks a node for a backup.
 func (c *cluster) backup(m *member) []byte {
 	c.t.Helper()
-	_, body, err := client.New(m.cfg.Listen).Backup(c.t.Context())
+	_, body, err := admin.New(m.cfg.Listen).Backup(c.t.Context())
 	if err != nil {
 		c.t.Fatal(err)
 	}

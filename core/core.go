@@ -26,6 +26,7 @@ import (
 	"signalbox/core/backup"
 	"signalbox/core/backup/archive"
 	"signalbox/core/catalog"
+	"signalbox/core/client"
 	"signalbox/core/cluster/crashes"
 	"signalbox/core/cluster/members"
 	"signalbox/core/cluster/nodecert"
@@ -303,7 +304,7 @@ type parts struct {
 
 	// Authentication.
 	access    *api.Access
-	keyFile   api.KeyFile    // the content of admin.key as it was last written
+	keyFile   client.KeyFile // the content of admin.key as it was last written
 	authority *api.Authority // nil without TLS
 	sso       *sso.Client    // nil without single sign-on
 	// certificateProblem holds a string: the error of the last certificate renewal, or "".

@@ -17,7 +17,7 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/core"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/deliver"
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
@@ -222,7 +222,7 @@ func TestAGapOfAnEndpointIsSentOnlyOnRequest(t *testing.T) {
 		t.Fatalf("%d of %d rows have arrived by themselves, or a command has", len(kept), batches*rows)
 	}
 
-	operator := client.New(m.cfg.Listen)
+	operator := admin.New(m.cfg.Listen)
 	if _, err := operator.SyncSink(t.Context(), catalog.SyncRequest{Sink: "erp"}); err == nil || !strings.Contains(err.Error(), "--table") {
 		t.Errorf("a sync without a table: %v", err)
 	}
@@ -324,7 +324,7 @@ func TestEditingTheTableBelowSendsNoCommand(t *testing.T) {
 
 	c.awaitNotice(m, "signalbox sinks sync signs --table sign", true)
 	request := catalog.SyncRequest{Sink: "signs", Tables: []string{"sign"}}
-	if _, err := client.New(m.cfg.Listen).SyncSink(t.Context(), request); err != nil {
+	if _, err := admin.New(m.cfg.Listen).SyncSink(t.Context(), request); err != nil {
 		t.Fatal(err)
 	}
 	if got := api.take("/bus1"); !slices.Equal(got, []string{"full"}) {
@@ -358,7 +358,7 @@ func TestALiveRowOvertakesTheSyncOfAnEndpoint(t *testing.T) {
 
 	isSyncing.Store(true)
 	request := catalog.SyncRequest{Sink: "erp", Tables: []string{"events"}}
-	if _, err := client.New(m.cfg.Listen).SyncSink(t.Context(), request); err != nil {
+	if _, err := admin.New(m.cfg.Listen).SyncSink(t.Context(), request); err != nil {
 		t.Fatal(err)
 	}
 	c.poll("the first request of the sync", func() bool { return len(arrived) > 0 })

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/internal/certs"
 )
 
@@ -14,7 +15,7 @@ func TestAnExpiredCertificateIsRefusedAndNamed(t *testing.T) {
 	m := c.member("n0")
 	ca.node(m.cfg.DataDir, "n0", "127.0.0.1")
 	c.start(m)
-	core := client.NewWith("", client.Access{DataDir: m.cfg.DataDir})
+	core := admin.NewWith("", client.Access{DataDir: m.cfg.DataDir})
 	notices := ""
 	c.poll("a notice", func() bool {
 		for name, issuer := range map[string]*authority{"bus1": ca, "stranger": newAuthority(t)} {

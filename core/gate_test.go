@@ -14,6 +14,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 	"signalbox/internal/certs"
 )
@@ -99,7 +100,7 @@ func TestWhoReachesWhat(t *testing.T) {
 	m.cfg.AgentListen, m.cfg.HTTP = devservices.FreeAddress(t), "plain"
 	ca.node(m.cfg.DataDir, "n0", "127.0.0.1")
 	c.start(m)
-	core := client.NewWith("", client.Access{DataDir: m.cfg.DataDir})
+	core := admin.NewWith("", client.Access{DataDir: m.cfg.DataDir})
 	var reader *api.Token
 	c.poll("a token", func() bool {
 		var err error
@@ -154,7 +155,7 @@ func TestWhoReachesWhat(t *testing.T) {
 	if serial() == before {
 		t.Error("a renewed certificate is not used")
 	}
-	if _, err := client.NewWith("https://"+public, client.Access{}).Status(t.Context()); err == nil || !strings.Contains(err.Error(), "--ca") || !strings.Contains(err.Error(), `"test"`) {
+	if _, err := admin.NewWith("https://"+public, client.Access{}).Status(t.Context()); err == nil || !strings.Contains(err.Error(), "--ca") || !strings.Contains(err.Error(), `"test"`) {
 		t.Errorf("an unknown authority: %v", err)
 	}
 }

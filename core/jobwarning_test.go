@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/ddl"
 	"signalbox/sinks"
 )
@@ -56,7 +56,7 @@ func TestASinkKnowsTheRowsOfJobsAndWarnsOfThem(t *testing.T) {
 		t.Errorf("%d live rows are marked as those of a job", n)
 	}
 
-	node := client.New(m.cfg.Listen)
+	node := admin.New(m.cfg.Listen)
 	c.poll("a refresh that counts the stored rows", func() bool {
 		plan, err := node.Refresh(t.Context(), catalog.RefreshRequest{Table: "copy", DryRun: true})
 		return err == nil && plan.Tables[0].Warning == "10 rows of copy"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 )
 
@@ -132,7 +132,7 @@ func TestAFourthNodeTakesADeadOnesPlace(t *testing.T) {
 	}
 	c.poll("the status to say why it is away", func() bool { return strings.Contains(c.node(lead, "n2").Problem, "refused") })
 	c.members = []*member{lead, follower}
-	ask := client.New(follower.cfg.Listen) // which passes it on
+	ask := admin.New(follower.cfg.Listen) // which passes it on
 	if err := ask.ChangeMembers(t.Context(), api.MemberChange{Do: api.RemoveMember, Node: lead.cfg.NodeID}); err == nil || !strings.Contains(err.Error(), "no majority") {
 		t.Errorf("a majority could be removed: %v", err)
 	}

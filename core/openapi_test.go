@@ -22,6 +22,7 @@ import (
 	"signalbox/core/auth/sso/ssotest"
 	"signalbox/core/catalog"
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/edge/wire"
 	"signalbox/internal/certs"
 )
@@ -171,9 +172,9 @@ func (d *described) dataRoutes() {
 	d.event(events, "alert", "AlertTransition")
 
 	d.post("/v1/alerts", `{"do": "silence", "match": ["alertname=Full"], "for": "1h"}`)
-	_, err = client.New(d.base).Care(d.t.Context(), api.Care{Do: "ack", Match: []string{"alertname=Full"}})
+	_, err = admin.New(d.base).Act(d.t.Context(), api.Care{Do: "ack", Match: []string{"alertname=Full"}})
 	d.must(err)
-	rows, err := client.New(d.base).QueryParams(d.t.Context(), "SELECT * FROM vehicle_positions WHERE vehicle_id = ?", "bus1")
+	rows, err := admin.New(d.base).QueryParams(d.t.Context(), "SELECT * FROM vehicle_positions WHERE vehicle_id = ?", "bus1")
 	if err != nil || len(rows.Rows) != 1 {
 		d.t.Errorf("%v, %v", rows, err)
 	}
@@ -230,7 +231,7 @@ func (d *described) accessRoutes() {
 	d.web, d.base = ca.as(nil), "https://"+m.cfg.Listen
 	c.poll("a ready node", func() bool { status, _ := answerOf(d.t, d.web, d.base+"/readyz"); return status == http.StatusOK })
 	d.call(http.StatusUnauthorized, "GET /v1/status", "", "")
-	key, err := api.ReadKeyFile(m.cfg.DataDir)
+	key, err := client.ReadKeyFile(m.cfg.DataDir)
 	d.must(err)
 	d.token = key.Token
 	d.post("/v1/login", `{"token": %q}`, d.post("/v1/tokens", `{"name": "app", "role": "read", "days": 1}`)["token"])

@@ -13,7 +13,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
 )
@@ -41,7 +41,7 @@ func TestBehindNginx(t *testing.T) {
 	m.cfg.AllowedHosts = []string{"box.example.com"}
 	c.start(m)
 	c.leader()
-	token, err := client.New(m.cfg.Listen).CreateToken(t.Context(), api.TokenRequest{Name: "ann", Role: auth.Admin})
+	token, err := admin.New(m.cfg.Listen).CreateToken(t.Context(), api.TokenRequest{Name: "ann", Role: auth.Admin})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,11 +78,11 @@ func TestBehindNginx(t *testing.T) {
 	t.Setenv("SIGNALBOX_TOKEN", token.Secret)
 	large := catalog.Request{Files: []catalog.File{catalog.Text("places.sql", "CREATE TABLE places (id STRING, name STRING);"),
 		catalog.Text("places.csv", "id,name\n"+strings.Repeat("1,far away\n", 200_000))}}
-	if _, err := client.New(proxy).Apply(t.Context(), large); err != nil {
+	if _, err := admin.New(proxy).Apply(t.Context(), large); err != nil {
 		t.Errorf("a large apply: %v", err)
 	}
 	usual := devservices.Nginx(t, "location / { proxy_pass http://"+m.cfg.Listen+"; }")
-	if _, err := client.New(usual).Apply(t.Context(), large); err == nil || !strings.Contains(err.Error(), "client_max_body_size") {
+	if _, err := admin.New(usual).Apply(t.Context(), large); err == nil || !strings.Contains(err.Error(), "client_max_body_size") {
 		t.Errorf("with the usual limit of nginx: %v", err)
 	}
 }
@@ -94,17 +94,17 @@ func TestPublicFeedBehindNginx(t *testing.T) {
 	m := c.member("n0")
 	c.start(m)
 	c.leader()
-	admin := client.New(m.cfg.Listen)
+	core := admin.New(m.cfg.Listen)
 	var tables catalog.Request
 	for table, vehicle := range map[string]string{"vehicle_positions": "public", "staff_cars": "private"} {
 		tables.Files = append(tables.Files,
 			catalog.Text(table+".sql", "CREATE TABLE "+table+" (vehicle_id STRING, latitude DOUBLE, longitude DOUBLE);"),
 			catalog.Text(table+".csv", "vehicle_id,latitude,longitude\n"+vehicle+",60.1,24.9\n"))
 	}
-	if _, err := admin.Apply(t.Context(), tables); err != nil {
+	if _, err := core.Apply(t.Context(), tables); err != nil {
 		t.Fatal(err)
 	}
-	token, err := admin.CreateToken(t.Context(), api.TokenRequest{Name: "feed", Role: auth.Read})
+	token, err := core.CreateToken(t.Context(), api.TokenRequest{Name: "feed", Role: auth.Read})
 	if err != nil {
 		t.Fatal(err)
 	}

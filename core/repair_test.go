@@ -17,7 +17,7 @@ import (
 	"signalbox/core"
 	"signalbox/core/api"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/raftstore/walstore"
 )
 
@@ -156,7 +156,7 @@ func TestDamageWhereNobodyKnowsThePeers(t *testing.T) {
 		m.cfg.Peers = peers(first, m)
 		c.start(m)
 		c.poll("it to be let in", func() bool {
-			return client.New(first.cfg.Listen).ChangeMembers(t.Context(), api.MemberChange{Do: api.AddMember, Node: name, Address: m.cfg.Listen}) == nil
+			return admin.New(first.cfg.Listen).ChangeMembers(t.Context(), api.MemberChange{Do: api.AddMember, Node: name, Address: m.cfg.Listen}) == nil
 		})
 	}
 	c.voters(first, "n0", "n1", "n2")

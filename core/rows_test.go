@@ -17,6 +17,7 @@ import (
 	"signalbox/core/auth"
 	"signalbox/core/catalog"
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 )
 
 func TestPeopleEditRowsAtAFollower(t *testing.T) {
@@ -29,7 +30,7 @@ func TestPeopleEditRowsAtAFollower(t *testing.T) {
 	tokens := map[string]string{}
 	for name, role := range map[string]auth.Role{"ann": auth.Operate, "bob": auth.Operate, "root": auth.Admin,
 		"guest": auth.Read, "north": "scope:shop=north"} {
-		made, err := client.New(m.cfg.Listen).CreateToken(t.Context(), api.TokenRequest{Name: name, Role: role})
+		made, err := admin.New(m.cfg.Listen).CreateToken(t.Context(), api.TokenRequest{Name: name, Role: role})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -92,7 +93,7 @@ func TestPeopleEditRowsAtAFollower(t *testing.T) {
 		if err := os.WriteFile(tokenFile, []byte(tokens[step[0]]), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		as := client.NewWith(m.cfg.Listen, client.Access{TokenFile: tokenFile})
+		as := admin.NewWith(m.cfg.Listen, client.Access{TokenFile: tokenFile})
 		_, err := as.LoadRows(t.Context(), api.RowLoad{Table: step[1], File: catalog.Text("a.csv", "id\nF7\n")})
 		if !strings.Contains(fmt.Sprint(err), step[2]) {
 			t.Errorf("rows load %q: %v", step, err)

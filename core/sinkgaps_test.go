@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/sinks"
 	"signalbox/sinks/sqlite"
 )
@@ -44,7 +44,7 @@ func databaseCluster(t *testing.T, n int, hasDatabase func(*member) bool) *clust
 func (c *cluster) awaitNotice(m *member, text string, shown bool) {
 	c.t.Helper()
 	c.poll("the notice "+text, func() bool {
-		s, err := client.New(m.cfg.Listen).Status(c.t.Context())
+		s, err := admin.New(m.cfg.Listen).Status(c.t.Context())
 		hasText := func(n string) bool { return strings.Contains(n, text) }
 		return err == nil && slices.ContainsFunc(s.Notices, hasText) == shown
 	})
@@ -68,7 +68,7 @@ func TestSyncFillsANewSink(t *testing.T) {
 	if n := c.shared.count("copy"); n != 0 {
 		t.Fatalf("the new sink has %d old rows", n)
 	}
-	if _, err := client.New(m.cfg.Listen).SyncSink(t.Context(), catalog.SyncRequest{Sink: "leader"}); err != nil {
+	if _, err := admin.New(m.cfg.Listen).SyncSink(t.Context(), catalog.SyncRequest{Sink: "leader"}); err != nil {
 		t.Fatal(err)
 	}
 	c.shared.until(t, "rows and past alerts", func() bool {

@@ -12,7 +12,7 @@ import (
 	"signalbox/core"
 	"signalbox/core/api"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
@@ -149,7 +149,7 @@ func TestPollNowAtAFollower(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *core.Config) { cfg.Sources = core.Sources{{Name: "erp", URL: server.URL}} })
 	follower := c.members[(slices.Index(c.members, c.leader())+1)%3]
 	poll := func(table string) string {
-		done, err := client.New(follower.cfg.Listen).Poll(t.Context(), table)
+		done, err := admin.New(follower.cfg.Listen).Poll(t.Context(), table)
 		return fmt.Sprintf("%+v %v", *done, err)
 	}
 

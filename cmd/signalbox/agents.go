@@ -11,14 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/column/text"
 )
 
 func agentsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "agents", Short: "List agents with their state and progress"}
 	c.AddCommand(showAgentCommand(), parkCommand(), retireCommand(), inviteCommand(), revokeAgentCommand())
-	return viewCommand(c, (*client.Client).Status, func(s *api.Status) any { return s.Agents }, printAgents)
+	return viewCommand(c, (*admin.Client).Status, func(s *api.Status) any { return s.Agents }, printAgents)
 }
 
 func printAgents(w io.Writer, s *api.Status) error {
@@ -54,7 +54,7 @@ func completeness(st api.StreamStatus) string {
 
 func parkCommand() *cobra.Command {
 	c := &cobra.Command{Use: "park NAME …", Short: "Stop waiting for switched-off agents until they return"}
-	return perArgumentCommand(c, func(ctx context.Context, core *client.Client, name string) (string, error) {
+	return perArgumentCommand(c, func(ctx context.Context, core *admin.Client, name string) (string, error) {
 		done, err := core.Park(ctx, name)
 		if err != nil {
 			return "", err
@@ -65,7 +65,7 @@ func parkCommand() *cobra.Command {
 
 func retireCommand() *cobra.Command {
 	c := &cobra.Command{Use: "retire NAME …", Short: "Decommission agents, so that results no longer wait for them"}
-	return perArgumentCommand(c, func(ctx context.Context, core *client.Client, name string) (string, error) {
+	return perArgumentCommand(c, func(ctx context.Context, core *admin.Client, name string) (string, error) {
 		done, err := core.Retire(ctx, name)
 		if err != nil {
 			return "", err
@@ -80,7 +80,7 @@ func inviteCommand() *cobra.Command {
 		Long: "Create one-time enrollment codes for agents. With several names, each line has a name, a tab and its code.",
 	}
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, names []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, names []string) error {
 		for n, name := range names {
 			if slices.Contains(names[:n], name) {
 				continue // a second code would void the first
@@ -105,7 +105,7 @@ func inviteCommand() *cobra.Command {
 
 func revokeAgentCommand() *cobra.Command {
 	c := &cobra.Command{Use: "revoke NAME …", Short: "Revoke all current certificates of these agents"}
-	return perArgumentCommand(c, func(ctx context.Context, core *client.Client, name string) (string, error) {
+	return perArgumentCommand(c, func(ctx context.Context, core *admin.Client, name string) (string, error) {
 		return fmt.Sprintf("%s is shut out; signalbox agents invite %[1]s lets a new device in", name), core.RevokeAgent(ctx, name)
 	})
 }

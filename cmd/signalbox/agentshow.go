@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
 )
@@ -28,7 +28,7 @@ func (r agentRow) text(column string) (s string) {
 
 func showAgentCommand() *cobra.Command {
 	c := &cobra.Command{Use: "show NAME", Short: "Diagnose one agent: state, versions, backlog, broker, errors and traffic"}
-	get := func(core *client.Client, ctx context.Context) (agentRow, error) {
+	get := func(core *admin.Client, ctx context.Context) (agentRow, error) {
 		name := c.Flags().Arg(0)
 		rows, err := core.QueryParams(ctx, "SELECT * FROM `agents$status` WHERE agent = ?", name)
 		if err != nil {

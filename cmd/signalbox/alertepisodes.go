@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
 )
@@ -27,7 +27,7 @@ type episodeList struct {
 }
 
 // listEpisodes returns the episodes that overlap a time range.
-func listEpisodes(ctx context.Context, core *client.Client, from, to string) (*episodeList, error) {
+func listEpisodes(ctx context.Context, core *admin.Client, from, to string) (*episodeList, error) {
 	start, fromErr := catalog.When(from, time.Now())
 	end, toErr := catalog.When(cmp.Or(to, "9999-01-01"), time.Now())
 	if err := errors.Join(fromErr, toErr); err != nil {

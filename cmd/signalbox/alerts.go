@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/alert"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
@@ -38,7 +38,7 @@ func alertsCommand() *cobra.Command {
 
 	from := c.Flags().String("from", "", "start of the range: a date, a timestamp or a relative time such as '7 days ago'")
 	to := c.Flags().String("to", "", "end of the range, exclusive")
-	get := func(core *client.Client, ctx context.Context) (any, error) {
+	get := func(core *admin.Client, ctx context.Context) (any, error) {
 		if *from == "" && *to == "" {
 			return core.Alerts(ctx)
 		}
@@ -57,7 +57,7 @@ func actionCommand(do, use, short string) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Args: cobra.MinimumNArgs(1)}
 	why := c.Flags().String("why", "", "reason, visible to other users")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		req := api.Action{Do: do, Why: *why}
 		switch do {
 		case alert.DoUnsilence:

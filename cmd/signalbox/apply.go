@@ -18,7 +18,7 @@ import (
 
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
@@ -59,7 +59,7 @@ func applyCommand() *cobra.Command {
 	f.BoolVar(&a.yes, "yes", false, "do not ask before something is dropped or loses its state; --prune in a script needs it")
 	f.BoolVar(&a.refuseLoss, "refuse-loss", false, "change nothing and exit with status 4 if the plan loses data or state")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) (err error) {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) (err error) {
 		if a.Files, err = filesOf(c, args); err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func filesOf(c *cobra.Command, paths []string) ([]catalog.File, error) {
 func diffCommand() *cobra.Command {
 	c := &cobra.Command{Use: "diff PATH …", Short: "Show how files differ from what the cluster runs", Args: cobra.MinimumNArgs(1)}
 	set := c.Flags().String("set", "", "name of the set of files, see signalbox apply")
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		files, err := filesOf(c, args)
 		if err != nil {
 			return err
@@ -118,7 +118,7 @@ type applyRun struct {
 	interactive bool // standard input is a terminal, so the user can be prompted
 	in          io.Reader
 	out         io.Writer
-	core        *client.Client
+	core        *admin.Client
 
 	refuseLoss bool
 	errOut     io.Writer

@@ -19,7 +19,7 @@ import (
 	"signalbox/core"
 	"signalbox/core/api"
 	"signalbox/core/backup"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/internal/disk"
@@ -35,7 +35,7 @@ func backupCommand() *cobra.Command {
 			"\nWithout keys, AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE select a web identity." +
 			"\nSet AWS_ENDPOINT_URL for other S3-compatible storage."}
 
-	clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		to, name, err := backup.At(args[0]) // check the destination before the cluster does any work
 		if err != nil {
 			return err

@@ -14,7 +14,7 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/monitor/health"
 	"signalbox/core/notify"
 	"signalbox/core/output"
@@ -98,7 +98,7 @@ func explainCommand() *cobra.Command {
 		Use:   "explain [PATH …]",
 		Short: "Show query plans, watermarks, state and defaults, of files or of the cluster",
 	}
-	return clientCommand(c, func(c *cobra.Command, node *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, node *admin.Client, args []string) error {
 		eng := engine.New(core.EngineOptions())
 		suspended, err := loadForExplain(c.Context(), eng, node, args)
 		if err != nil {
@@ -117,7 +117,7 @@ func explainCommand() *cobra.Command {
 
 // loadForExplain loads the declarations of the files in paths into eng or, without paths, the declarations of the
 // cluster. For each table that is suspended in the cluster, it returns the reason.
-func loadForExplain(ctx context.Context, eng *engine.Engine, node *client.Client, paths []string) (suspended map[string]string, err error) {
+func loadForExplain(ctx context.Context, eng *engine.Engine, node *admin.Client, paths []string) (suspended map[string]string, err error) {
 	if len(paths) > 0 {
 		return nil, folder.Declare(eng, paths)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/column/text"
 )
 
@@ -19,40 +19,40 @@ func clusterCommand() *cobra.Command {
 	c := &cobra.Command{Use: "cluster", Short: "Show and change cluster membership"}
 	c.AddCommand(
 		viewCommand(&cobra.Command{Use: "status", Short: "Show the health of each node"},
-			(*client.Client).Status, func(s *api.Status) any { return s.Nodes }, printCluster),
+			(*admin.Client).Status, func(s *api.Status) any { return s.Nodes }, printCluster),
 		clientCommand(&cobra.Command{
 			Use:   "add NAME[=HOST:PORT]",
 			Short: "Add a running, empty node and wait until it has all data",
 			Args:  cobra.ExactArgs(1),
-		}, func(c *cobra.Command, core *client.Client, args []string) error {
+		}, func(c *cobra.Command, core *admin.Client, args []string) error {
 			return addMember(c.Context(), core, c.OutOrStdout(), args[0])
 		}),
 		clientCommand(&cobra.Command{
 			Use:   "remove NAME",
 			Short: "Remove a node; its data stays on its disk",
 			Args:  cobra.ExactArgs(1),
-		}, func(c *cobra.Command, core *client.Client, args []string) error {
+		}, func(c *cobra.Command, core *admin.Client, args []string) error {
 			return removeMember(c.Context(), core, c.OutOrStdout(), args[0])
 		}),
 		clientCommand(&cobra.Command{
 			Use:   "replace OLD NEW[=HOST:PORT]",
 			Short: "Add NEW, wait until it has all data, then remove OLD",
 			Args:  cobra.ExactArgs(2),
-		}, func(c *cobra.Command, core *client.Client, args []string) error {
+		}, func(c *cobra.Command, core *admin.Client, args []string) error {
 			return replaceMember(c.Context(), core, c.OutOrStdout(), args[0], args[1])
 		}),
 		clientCommand(&cobra.Command{
 			Use:   "transfer [NAME]",
 			Short: "Transfer leadership, for example before maintenance",
 			Args:  cobra.MaximumNArgs(1),
-		}, func(c *cobra.Command, core *client.Client, args []string) error {
+		}, func(c *cobra.Command, core *admin.Client, args []string) error {
 			return core.ChangeMembers(c.Context(), api.MemberChange{Do: api.TransferLeader, Node: strings.Join(args, "")})
 		}),
 	)
 	return c
 }
 
-func removeMember(ctx context.Context, core *client.Client, out io.Writer, name string) error {
+func removeMember(ctx context.Context, core *admin.Client, out io.Writer, name string) error {
 	if err := core.ChangeMembers(ctx, api.MemberChange{Do: api.RemoveMember, Node: name}); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
 	"signalbox/internal/routine"
@@ -26,7 +26,7 @@ const (
 
 // replaceMember adds node (NAME or NAME=HOST:PORT), waits until it has all data, and then removes old. It can be
 // repeated after an interruption at any point.
-func replaceMember(ctx context.Context, core *client.Client, out io.Writer, old, node string) error {
+func replaceMember(ctx context.Context, core *admin.Client, out io.Writer, old, node string) error {
 	name, _, _ := strings.Cut(node, "=")
 	s, err := core.Status(ctx)
 	if err != nil {
@@ -57,7 +57,7 @@ func isMember(s *api.Status, name string) bool {
 }
 
 // addMember adds node (NAME or NAME=HOST:PORT), and waits until it is a voter and has the results and the history.
-func addMember(ctx context.Context, core *client.Client, out io.Writer, node string) error {
+func addMember(ctx context.Context, core *admin.Client, out io.Writer, node string) error {
 	name, addr, _ := strings.Cut(node, "=")
 	if err := core.ChangeMembers(ctx, api.MemberChange{Do: api.AddMember, Node: name, Address: addr}); err != nil {
 		return err
@@ -84,7 +84,7 @@ func addMember(ctx context.Context, core *client.Client, out io.Writer, node str
 
 // awaitMember prints the progress of a new member until it has caught up, or has made no progress for catchUpStall. It
 // returns the member's last report on its data, or nil if there is none.
-func awaitMember(ctx context.Context, core *client.Client, out io.Writer, name string) (*api.NodeData, error) {
+func awaitMember(ctx context.Context, core *admin.Client, out io.Writer, name string) (*api.NodeData, error) {
 	// last is the state at the previous poll, and moved is when the member last made progress. printed is the state
 	// that the user last saw, at the time reported.
 	var last, printed string
@@ -116,7 +116,7 @@ func awaitMember(ctx context.Context, core *client.Client, out io.Writer, name s
 
 // memberProgress returns a new member's report on its data, if known, and describes what the member is waiting for.
 // state is "" once it has caught up.
-func memberProgress(ctx context.Context, core *client.Client, name string) (data *api.NodeData, state string) {
+func memberProgress(ctx context.Context, core *admin.Client, name string) (data *api.NodeData, state string) {
 	s, err := core.Status(ctx)
 	if err != nil {
 		return nil, err.Error()
@@ -143,7 +143,7 @@ func memberProgress(ctx context.Context, core *client.Client, name string) (data
 
 // askNodeData asks a node directly, because 0.3.0 and earlier neither report nor relay NodeData. It returns nil if the
 // node does not answer.
-func askNodeData(ctx context.Context, node *client.Client) *api.NodeData {
+func askNodeData(ctx context.Context, node *admin.Client) *api.NodeData {
 	ctx, cancel := context.WithTimeout(ctx, directStatusWait)
 	defer cancel()
 	s, err := node.Status(ctx)

@@ -16,7 +16,7 @@ import (
 
 	"signalbox/cmd/config"
 	"signalbox/core"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
 	"signalbox/internal/routine"
@@ -110,7 +110,7 @@ func askResults(t *testing.T, dir, query string) (n int) {
 }
 
 // awaitTruncation returns when the results so far have left both the outbox and the log.
-func awaitTruncation(ctx context.Context, t *testing.T, node *client.Client) {
+func awaitTruncation(ctx context.Context, t *testing.T, node *admin.Client) {
 	for delivered := uint64(0); ; routine.Pause(ctx, 20*time.Millisecond) {
 		switch s, err := node.Status(ctx); {
 		case err != nil:
@@ -146,7 +146,7 @@ func TestReplaceOverAThrottledLink(t *testing.T) {
 	link := &slowLink{to: devservices.FreeAddress(t), hold: make(chan struct{})}
 	go link.serve(ctx, front)
 	oldDir, stopOld := startMember(t, "old", link.to, "old="+front.Addr().String())
-	u, cluster := &user{t: t, dir: t.TempDir(), url: newAddr}, client.New(link.to)
+	u, cluster := &user{t: t, dir: t.TempDir(), url: newAddr}, admin.New(link.to)
 	t.Setenv("SIGNALBOX_CORE", link.to)
 	t.Chdir(u.dir)
 	u.write("p.sql", meterSQL)
@@ -183,7 +183,7 @@ func TestReplaceOverAThrottledLink(t *testing.T) {
 	if sent := link.longest.Load(); !link.hung.Load() || sent >= ballastBytes {
 		t.Errorf("the copy did not resume after the stall: %d bytes were sent again", sent)
 	}
-	if err := replaceMember(ctx, client.New(newAddr), io.Discard, "old", "new"); err != nil {
+	if err := replaceMember(ctx, admin.New(newAddr), io.Discard, "old", "new"); err != nil {
 		t.Errorf("repeating a finished replacement: %v", err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/internal/errcode"
 )
 
@@ -18,7 +18,7 @@ The archive has no passwords, tokens or keys. It does have names, addresses and 
 func debugCommand() *cobra.Command {
 	c := &cobra.Command{Use: "debug FILE", Short: "Save a node's status and profiles for a bug report", Long: debugHelp,
 		Args: cobra.ExactArgs(1)}
-	clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		file, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
 			return errcode.Errorf(errcode.Invalid, "%w: name a new file, such as debug.zip", err)

@@ -13,7 +13,7 @@ import (
 
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
@@ -32,7 +32,7 @@ func exportCommand() *cobra.Command {
 	return c
 }
 
-func exportConfig(c *cobra.Command, core *client.Client, args []string) error {
+func exportConfig(c *cobra.Command, core *admin.Client, args []string) error {
 	files, err := configFiles(c.Context(), core)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func exportRowsCommand() *cobra.Command {
 	to := f.String("to", "", "end of the range, exclusive")
 	path := f.StringP("output", "o", "", "output file; - is standard output (default TABLE.FORMAT)")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		rows, err := core.Export(c.Context(), args[0], *from, *to, *format)
 		if err != nil {
 			return err
@@ -136,7 +136,7 @@ func rowsFormat(declaration string) string {
 }
 
 // configFiles returns the cluster's declarations and the rows of its static tables, as files for signalbox apply.
-func configFiles(ctx context.Context, core *client.Client) (files []ddl.File, err error) {
+func configFiles(ctx context.Context, core *admin.Client) (files []ddl.File, err error) {
 	declared, err := core.Query(ctx, "SELECT kind, name, text FROM `"+engine.DeclarationsTable+"` "+
 		"WHERE declared_by <> '"+ddl.SystemSet+"'")
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/engine/sql"
@@ -57,7 +57,7 @@ func forgetCommand() *cobra.Command {
 		return cobra.MinimumNArgs(2)(c, args)
 	}
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) (err error) {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) (err error) {
 		r.Stream = args[0]
 		if r.Key, err = keyOf(c, core, args[0], args[1:]); err != nil {
 			return err
@@ -191,7 +191,7 @@ func printRemains(w io.Writer, places []catalog.Place) {
 
 // keyOf parses the arguments that identify a device. They are either all COLUMN=VALUE, or the values of the stream's
 // key columns in declared order.
-func keyOf(c *cobra.Command, core *client.Client, stream string, args []string) (map[string]string, error) {
+func keyOf(c *cobra.Command, core *admin.Client, stream string, args []string) (map[string]string, error) {
 	key := map[string]string{}
 	plain := []string(nil)
 	for _, a := range args {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/signalbox/importer"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
@@ -56,7 +56,7 @@ func importCommand() *cobra.Command {
 	f.StringVar(&o.TempDir, "temp-dir", ".", "folder for sorting; needs about the uncompressed size of the files")
 	f.IntVar(&o.listed, "list-bad", 100, "how many bad rows to list; all are counted")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		o.Stream = args[0]
 		o.reportTo(c.ErrOrStderr())
 		m, err := importer.Begin(c.Context(), core, o.Options)

@@ -14,7 +14,7 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/cmd/signalbox/importer"
 	"signalbox/core"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/deploy/dev/freeport"
 	"signalbox/deploy/dev/suite"
 	"signalbox/sinks"
@@ -54,7 +54,7 @@ func newNodeUser(t *testing.T, sql string, edits ...func(*core.Config)) *user {
 // csv compares the rows of a query, separated by spaces.
 func (u *user) csv(query, want string) {
 	u.t.Helper()
-	answer, err := client.New(u.url).QueryText(u.t.Context(), query, "csv")
+	answer, err := admin.New(u.url).QueryText(u.t.Context(), query, "csv")
 	if err != nil {
 		u.t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestImportOfAYearIsResumed(t *testing.T) {
 	}
 	ctx, kill := context.WithCancel(t.Context())
 	defer kill()
-	m, err := importer.Begin(ctx, client.New(u.url), importer.Options{Stream: "meter", Note: func(string) {},
+	m, err := importer.Begin(ctx, admin.New(u.url), importer.Options{Stream: "meter", Note: func(string) {},
 		Progress: func(_ string, done, total int64) {
 			if total > 0 && done > total/2 {
 				kill()
@@ -139,7 +139,7 @@ func TestImportOfAYearIsResumed(t *testing.T) {
 	u.runs("status", "import into meter is not finished")
 	u.runs("import meter year.lp", fmt.Sprintf("%d readings added, %d already there", m.Rows-m.Added, m.Added))
 	u.csv("SELECT count(*) FROM meter", fmt.Sprint(m.Rows))
-	if s, err := client.New(u.url).Status(t.Context()); err != nil || strings.Contains(fmt.Sprint(s.Notices), "finished") {
+	if s, err := admin.New(u.url).Status(t.Context()); err != nil || strings.Contains(fmt.Sprint(s.Notices), "finished") {
 		t.Errorf("after the second import: %q, %v", s.Notices, err)
 	}
 	right := fmt.Sprintf("n = 12 AND kwh = 12 * ((unix_seconds(start) - %d) DIV 300 + CAST(device AS INT)) + 66", begins)

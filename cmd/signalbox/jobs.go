@@ -12,7 +12,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
@@ -23,10 +23,10 @@ func jobsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "jobs", Short: "Show or cancel backfills, refreshes, forgets, imports and repairs"}
 	c.AddCommand(perArgumentCommand(&cobra.Command{Use: "cancel ID …",
 		Short: "Cancel a job that has changed nothing yet"}, cancelJob))
-	return viewCommand(c, (*client.Client).Jobs, func(r *api.JobsResponse) any { return r.Jobs }, printJobs)
+	return viewCommand(c, (*admin.Client).Jobs, func(r *api.JobsResponse) any { return r.Jobs }, printJobs)
 }
 
-func cancelJob(ctx context.Context, core *client.Client, arg string) (string, error) {
+func cancelJob(ctx context.Context, core *admin.Client, arg string) (string, error) {
 	id, err := strconv.ParseUint(arg, 10, 64)
 	if err != nil {
 		return "", errcode.Errorf(errcode.Invalid, "%q is not the ID of a job; signalbox jobs lists them", arg)

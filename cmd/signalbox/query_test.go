@@ -15,7 +15,7 @@ import (
 
 	"signalbox/cmd/config"
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine"
 	"signalbox/engine/alert"
@@ -106,7 +106,7 @@ func TestQueryPrintsAsReplay(t *testing.T) {
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-		got, err := client.New(url).QueryText(t.Context(), "SELECT * FROM x", format)
+		got, err := admin.New(url).QueryText(t.Context(), "SELECT * FROM x", format)
 		if err != nil {
 			t.Fatal(err)
 		}

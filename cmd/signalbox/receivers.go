@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/notify"
 	"signalbox/engine/column/text"
 )
@@ -31,7 +31,7 @@ const noHeartbeat = `
 If Signalbox itself loses power or its connection, nobody is told. Add a receiver with heartbeat: 1m and the URL of a
 service that alerts when the calls stop, such as healthchecks.io.`
 
-func listReceivers(c *cobra.Command, core *client.Client, _ []string) error {
+func listReceivers(c *cobra.Command, core *admin.Client, _ []string) error {
 	all, err := core.Receivers(c.Context())
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func listReceivers(c *cobra.Command, core *client.Client, _ []string) error {
 	return err
 }
 
-func testReceiver(c *cobra.Command, core *client.Client, args []string) error {
+func testReceiver(c *cobra.Command, core *admin.Client, args []string) error {
 	begun := time.Now()
 	answer, err := core.TestReceiver(c.Context(), args[0])
 	if err == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/column/text"
 )
 
@@ -37,7 +37,7 @@ func refreshCommand() *cobra.Command {
 	c.Flags().BoolVar(&r.Dismiss, "dismiss", false, "stop reporting the late rows that cannot be included")
 	c.Flags().BoolVar(&r.CurrentRows, "current-rows", false, "join the rows that static tables have now, also in later jobs")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		r.Table = args[0]
 		a := applyRun{out: c.OutOrStdout(), core: core, interactive: isTerminal(c.InOrStdin())}
 		stop := a.followProgress(c.Context())

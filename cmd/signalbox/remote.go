@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
 )
@@ -34,12 +35,12 @@ func addCoreFlags(c *cobra.Command) *remote {
 	return r
 }
 
-func (r *remote) client() *client.Client {
-	return client.NewWith(cmp.Or(r.nodes, os.Getenv("SIGNALBOX_CORE"), defaultCore), r.Access)
+func (r *remote) client() *admin.Client {
+	return admin.NewWith(cmp.Or(r.nodes, os.Getenv("SIGNALBOX_CORE"), defaultCore), r.Access)
 }
 
 // clientCommand adds the connection flags to c, and makes c call run with a client of the cluster. It returns c.
-func clientCommand(c *cobra.Command, run func(c *cobra.Command, core *client.Client, args []string) error) *cobra.Command {
+func clientCommand(c *cobra.Command, run func(c *cobra.Command, core *admin.Client, args []string) error) *cobra.Command {
 	node := addCoreFlags(c)
 	c.RunE = func(c *cobra.Command, args []string) error { return run(c, node.client(), args) }
 	return c
@@ -48,10 +49,10 @@ func clientCommand(c *cobra.Command, run func(c *cobra.Command, core *client.Cli
 // perArgumentCommand is like clientCommand, but calls do for each argument and prints the text that it returns. It
 // stops at the first error.
 func perArgumentCommand(
-	c *cobra.Command, do func(ctx context.Context, core *client.Client, name string) (said string, err error),
+	c *cobra.Command, do func(ctx context.Context, core *admin.Client, name string) (said string, err error),
 ) *cobra.Command {
 	c.Args = cobra.MinimumNArgs(1)
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, names []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, names []string) error {
 		for _, name := range names {
 			said, err := do(c.Context(), core, name)
 			if err != nil {
@@ -67,7 +68,7 @@ func queryCommand() *cobra.Command {
 	c := &cobra.Command{Use: "query SQL", Short: "Query tables, history and system tables with SQL", Args: cobra.ExactArgs(1)}
 	format := c.Flags().String("format", "table", "one of "+output.Formats)
 	picture := c.Flags().String("plot", "", "write a time-series chart to this SVG file instead of printing rows")
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		if err := output.Check(*format); err != nil {
 			return err
 		}
@@ -96,11 +97,11 @@ func queryCommand() *cobra.Command {
 // viewCommand makes c a read-only command, and returns c. The command fetches a value with get and passes it to print.
 // With --json it prints the result of part as JSON instead.
 func viewCommand[T any](
-	c *cobra.Command, get func(*client.Client, context.Context) (T, error), part func(T) any, print func(io.Writer, T) error,
+	c *cobra.Command, get func(*admin.Client, context.Context) (T, error), part func(T) any, print func(io.Writer, T) error,
 ) *cobra.Command {
 	c.Args = cobra.NoArgs
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, _ []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, _ []string) error {
 		all, err := get(core, c.Context())
 		switch {
 		case err != nil:

@@ -13,7 +13,7 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/core"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/deploy/dev/freeport"
 	"signalbox/edge"
 	"signalbox/edge/decode"
@@ -25,7 +25,7 @@ import (
 type site struct {
 	t       *testing.T
 	cfg     core.Config
-	core    *client.Client
+	core    *admin.Client
 	edge    edge.Config
 	agent   *edge.Agent
 	publish func(n int)
@@ -63,7 +63,7 @@ func newSite(t *testing.T) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.cfg.Listen, s.cfg.DataDir, s.core = addrs[0], filepath.Join(t.TempDir(), "data"), client.New("http://"+addrs[0])
+	s.cfg.Listen, s.cfg.DataDir, s.core = addrs[0], filepath.Join(t.TempDir(), "data"), admin.New("http://"+addrs[0])
 	broker, err := local.StartBroker(t.Context(), t.TempDir(), true)
 	if err != nil {
 		t.Fatal(err)

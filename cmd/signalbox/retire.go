@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine"
 	"signalbox/engine/column/text"
 )
@@ -33,7 +33,7 @@ func retireDeviceCommand() *cobra.Command {
 	}
 	why := c.Flags().String("why", "", "reason, shown in $audit and in notifications")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		key, err := keyOf(c, core, args[0], args[1:])
 		if err != nil {
 			return err
@@ -58,7 +58,7 @@ func retireDeviceCommand() *cobra.Command {
 
 // relatedStreams returns the streams that may have the same device: their name extends that of stream, as freezer_more
 // extends freezer, and their key includes all columns of key.
-func relatedStreams(ctx context.Context, core *client.Client, stream string, key map[string]string) (out []string) {
+func relatedStreams(ctx context.Context, core *admin.Client, stream string, key map[string]string) (out []string) {
 	all, err := core.Query(ctx, "SELECT name FROM `"+engine.DeclarationsTable+"` WHERE kind = 'stream' ORDER BY name")
 	if err != nil {
 		return nil // this is only a hint; the device has been retired

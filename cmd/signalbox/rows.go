@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
 )
@@ -35,7 +35,7 @@ func editRowsCommand() *cobra.Command {
 		overwrite := sub.Flags().Bool("overwrite", false, "replace or delete whatever values the row has")
 		sub.MarkFlagsMutuallyExclusive("if", "overwrite")
 
-		c.AddCommand(clientCommand(sub, func(c *cobra.Command, core *client.Client, args []string) (err error) {
+		c.AddCommand(clientCommand(sub, func(c *cobra.Command, core *admin.Client, args []string) (err error) {
 			edit := api.RowEdit{Table: args[0], Delete: c == remove, Overwrite: *overwrite}
 			if edit.Key, err = columnValues(args[1:]); err != nil {
 				return err

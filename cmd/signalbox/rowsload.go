@@ -10,7 +10,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
@@ -33,7 +33,7 @@ func loadRowsCommand() *cobra.Command {
 	c.Flags().BoolVar(&load.DryRun, "dry-run", false, "show what would change, and change nothing")
 	yes := c.Flags().BoolP("yes", "y", false, "do not ask, even if rows are deleted")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		load.Table = args[0]
 		load.File = catalog.Disk(args[1], args[1])
 		a := applyRun{core: core, in: c.InOrStdin(), out: c.OutOrStdout(), yes: *yes, interactive: isTerminal(c.InOrStdin())}
@@ -104,7 +104,7 @@ func pollRowsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "poll TABLE", Short: "Poll the source of a table now", Args: cobra.ExactArgs(1),
 		Long: "Poll the source of a table now, even during a pause after failures, and report what has changed."}
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		done, err := core.Poll(c.Context(), args[0])
 		if err != nil {
 			return err

@@ -13,7 +13,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/deliver"
 	"signalbox/engine/column/text"
 	"signalbox/internal/routine"
@@ -45,7 +45,7 @@ func sinksCommand() *cobra.Command {
 	c := &cobra.Command{Use: "sinks", Short: "Show where tables go; show, fill or dismiss the gaps of sinks"}
 	c.AddCommand(syncCommand(), perArgumentCommand(&cobra.Command{Use: "dismiss NAME …",
 		Short: "Accept what cannot be resent to a sink, and cancel its syncs"}, dismissSink))
-	return viewCommand(c, (*client.Client).Status, func(s *api.Status) any { return append([]deliver.Gap{}, s.SinkGaps...) },
+	return viewCommand(c, (*admin.Client).Status, func(s *api.Status) any { return append([]deliver.Gap{}, s.SinkGaps...) },
 		printGapsAndDestinations)
 }
 
@@ -80,7 +80,7 @@ func printGapsAndDestinations(w io.Writer, s *api.Status) error {
 	return table.Flush()
 }
 
-func dismissSink(ctx context.Context, core *client.Client, name string) (string, error) {
+func dismissSink(ctx context.Context, core *admin.Client, name string) (string, error) {
 	left, err := core.DismissSink(ctx, name)
 	if slices.ContainsFunc(left.Gaps, func(g deliver.Gap) bool { return g.Sink == name }) {
 		return name + ": dismissed; the automatic repair goes on", err
@@ -101,7 +101,7 @@ func syncCommand() *cobra.Command {
 	c.Flags().StringVar(&r.From, "from", "", "start of the event times: '3 days ago', a date or a time (default all)")
 	c.Flags().StringVar(&r.To, "to", "", "end of the event times, exclusive")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		r.Sink = args[0]
 		begun, err := core.SyncSink(c.Context(), r)
 		if err != nil {
@@ -115,7 +115,7 @@ func syncCommand() *cobra.Command {
 }
 
 // followSync prints the progress until the sink has no sync left.
-func followSync(ctx context.Context, w io.Writer, core *client.Client, sink string, gaps []deliver.Gap) error {
+func followSync(ctx context.Context, w io.Writer, core *admin.Client, sink string, gaps []deliver.Gap) error {
 	for shown := ""; ; {
 		i := slices.IndexFunc(gaps, func(g deliver.Gap) bool { return g.Sink == sink && g.Cause == deliver.CauseSync })
 		if i < 0 {

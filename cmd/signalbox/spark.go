@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/signalbox/sparkjob"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine"
 	"signalbox/engine/column/text"
 	"signalbox/internal/atomicfile"
@@ -33,7 +33,7 @@ compute are listed with the reason.`
 func sparkCommand() *cobra.Command {
 	c := &cobra.Command{Use: "spark FILE.py", Short: "Write the pipeline as a Spark job", Long: sparkHelp, Args: cobra.ExactArgs(1)}
 	stream := c.Flags().Bool("stream", false, "write a Structured Streaming job instead of a batch job")
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		if filepath.Ext(args[0]) != ".py" {
 			return errcode.Errorf(errcode.Invalid, "%s: spark-submit needs a file name that ends in .py", args[0])
 		}
@@ -87,7 +87,7 @@ func sparkCommand() *cobra.Command {
 
 // sparkJob builds a job from the streams and tables that the cluster runs. Declared functions are expanded in their
 // SQL.
-func sparkJob(ctx context.Context, core *client.Client) (*sparkjob.Job, error) {
+func sparkJob(ctx context.Context, core *admin.Client) (*sparkjob.Job, error) {
 	functions, err := core.Query(ctx, "SELECT name FROM `"+engine.DeclarationsTable+"` WHERE kind = 'function'")
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func sparkJob(ctx context.Context, core *client.Client) (*sparkjob.Job, error) {
 }
 
 // embedStatic adds the rows of the static tables to job, and reports the tables that are left out.
-func embedStatic(c *cobra.Command, core *client.Client, job *sparkjob.Job, stream bool) error {
+func embedStatic(c *cobra.Command, core *admin.Client, job *sparkjob.Job, stream bool) error {
 	omitted, err := job.Embed(stream, func(table string) (io.ReadCloser, error) {
 		body, err := core.Export(c.Context(), table, "", "", "jsonl")
 		if errcode.Of(err) == errcode.NotFound { // the table is empty

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
@@ -23,7 +23,7 @@ import (
 
 func statusCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{Use: "status", Short: "Show nodes, agents, sinks and rejected readings of the cluster"},
-		(*client.Client).Status, func(s *api.Status) any { return s }, printStatus)
+		(*admin.Client).Status, func(s *api.Status) any { return s }, printStatus)
 }
 
 // printLevel prints the node's version, the cluster's feature level, and what an upgrade still waits for.

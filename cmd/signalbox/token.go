@@ -10,7 +10,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/auth"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 )
 
 func tokenCommand() *cobra.Command {
@@ -46,7 +46,7 @@ func createTokenCommand() *cobra.Command {
 	var scope scopeFlag
 	c.Flags().Var(&scope, "scope", "read only what a scope grants, such as depot=north")
 
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, args []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) error {
 		if scope.isSet {
 			if *role != string(auth.Read) {
 				return errors.New("a token with --scope can only read: leave out --role")
@@ -73,7 +73,7 @@ func createTokenCommand() *cobra.Command {
 
 func listTokensCommand() *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List active tokens and their roles", Args: cobra.NoArgs}
-	return clientCommand(c, func(c *cobra.Command, core *client.Client, _ []string) error {
+	return clientCommand(c, func(c *cobra.Command, core *admin.Client, _ []string) error {
 		list, err := core.Tokens(c.Context())
 		if err != nil {
 			return err
@@ -93,7 +93,7 @@ func listTokensCommand() *cobra.Command {
 
 func revokeTokenCommand() *cobra.Command {
 	c := &cobra.Command{Use: "revoke NAME …", Short: "Revoke tokens and their login sessions"}
-	return perArgumentCommand(c, func(ctx context.Context, core *client.Client, name string) (string, error) {
+	return perArgumentCommand(c, func(ctx context.Context, core *admin.Client, name string) (string, error) {
 		return name + " is revoked", core.RevokeToken(ctx, name)
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/deploy/dev/freeport"
 	"signalbox/deploy/dev/suite"
 	"signalbox/simulator/load"
@@ -44,7 +44,7 @@ type shop struct {
 	folder string
 	addrs  []string // of the page and the broker
 	out    shown
-	core   *client.Client
+	core   *admin.Client
 	pub    *load.Publisher
 	cancel context.CancelFunc
 	ended  chan error
@@ -81,7 +81,7 @@ func (s *shop) edit(file, from, to string) {
 
 func (s *shop) start() {
 	s.t.Helper()
-	s.core = client.New(s.addrs[0])
+	s.core = admin.New(s.addrs[0])
 	ctx, cancel := context.WithCancel(s.t.Context())
 	s.cancel, s.ended = cancel, make(chan error, 1)
 	root := rootCommand()

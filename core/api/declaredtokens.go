@@ -16,6 +16,9 @@ import (
 	"signalbox/internal/errcode"
 )
 
+// keyFile is the name of a caller who presents the token in admin.key.
+const keyFile = "admin.key"
+
 // A declared token is one that is listed in core.yaml. Unlike a token that is created through the API, it is not
 // replicated.
 

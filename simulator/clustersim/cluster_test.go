@@ -14,7 +14,7 @@ import (
 
 	"signalbox/cmd/config"
 	"signalbox/core"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/deploy/dev/freeport"
 	"signalbox/edge"
 	"signalbox/edge/decode"
@@ -80,7 +80,7 @@ func (s *sim) stop(all ...*process) {
 
 type node struct {
 	*process
-	client *client.Client
+	client *admin.Client
 }
 
 func (n *node) resultsPath() string { return filepath.Join(n.dir, "results.db") }
@@ -89,7 +89,7 @@ func (s *sim) startCluster() {
 	s.clock.set(s.model.hour)
 	for i := range 3 {
 		p := s.newProcess(fmt.Sprint("core", i+1))
-		s.nodes = append(s.nodes, &node{p, client.New(p.addr)})
+		s.nodes = append(s.nodes, &node{p, admin.New(p.addr)})
 	}
 	s.startNodes(s.nodes...)
 	s.awaitHealthy()

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/simulator/fleet"
 )
 
@@ -79,14 +79,14 @@ func (l *load) state(ctx context.Context) (s state, err error) {
 	s.cpu = map[string]float64{}
 	s.rss = map[string]float64{}
 	for i, a := range l.opt.Core {
-		m, err := scrape(ctx, client.New(a))
+		m, err := scrape(ctx, admin.New(a))
 		if err != nil {
 			return s, err
 		}
 		s.process(fmt.Sprintf("core%d", i+1), m)
 	}
 	for i, a := range l.opt.Agents {
-		m, err := scrape(ctx, client.New("http://"+a))
+		m, err := scrape(ctx, admin.New("http://"+a))
 		if err != nil {
 			return s, err
 		}
@@ -104,7 +104,7 @@ func (s *state) process(name string, m map[string]float64) {
 }
 
 // Counts returns the number of readings by bus, from a table with the columns bus_id and readings.
-func Counts(ctx context.Context, core *client.Client, table string) (map[string]int64, error) {
+func Counts(ctx context.Context, core *admin.Client, table string) (map[string]int64, error) {
 	rows, err := core.Query(ctx, "SELECT bus_id, readings FROM "+table)
 	if err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func Counts(ctx context.Context, core *client.Client, table string) (map[string]
 }
 
 // scrape reads the Prometheus metrics of a process. It is meant for metrics without labels.
-func scrape(ctx context.Context, process *client.Client) (map[string]float64, error) {
+func scrape(ctx context.Context, process *admin.Client) (map[string]float64, error) {
 	body, err := process.Open(ctx, "/metrics")
 	if err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/simulator/fleet"
 )
 
@@ -47,7 +47,7 @@ const startDelay = 500 * time.Millisecond
 // load holds the state of one run.
 type load struct {
 	opt      Options
-	core     *client.Client
+	core     *admin.Client
 	pub      *Publisher
 	observer mqtt.Client // receives the alert transitions and the floor's echoes
 
@@ -66,7 +66,7 @@ type load struct {
 func Measure(ctx context.Context, o Options) (rep *Report, err error) {
 	l := &load{
 		opt:     o,
-		core:    client.New(strings.Join(o.Core, ",")),
+		core:    admin.New(strings.Join(o.Core, ",")),
 		alerts:  newProbeWatch(),
 		results: newProbeWatch(),
 		lag:     NewHistogram(),

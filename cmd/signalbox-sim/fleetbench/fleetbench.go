@@ -16,6 +16,7 @@ import (
 
 	"signalbox/core/catalog"
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	example "signalbox/deploy/bus"
 	"signalbox/internal/certs"
 	"signalbox/simulator/fleet"
@@ -126,7 +127,7 @@ func (r *run) declare(ctx context.Context) error {
 		catalog.Text("pipeline.sql", example.Pipeline), catalog.Text("rules.yaml", example.Rules),
 		catalog.Text("vehicle_types.csv", example.VehicleTypes), catalog.Text("bench.yaml", rules),
 	}
-	_, err := client.New(strings.Join(r.cores.Addrs, ",")).Apply(ctx, catalog.Request{Files: files})
+	_, err := admin.New(strings.Join(r.cores.Addrs, ",")).Apply(ctx, catalog.Request{Files: files})
 	return err
 }
 
@@ -256,7 +257,7 @@ func (r *run) generate(ctx context.Context, buses *fleet.Fleet, end time.Time) {
 // reconcile checks that the table bus_count on each node has counted every reading of every bus exactly once.
 func (r *run) reconcile(ctx context.Context) error {
 	for _, addr := range r.cores.Addrs {
-		rows, err := client.New(addr).Query(ctx, "SELECT bus_id, readings, last_seq FROM bus_count")
+		rows, err := admin.New(addr).Query(ctx, "SELECT bus_id, readings, last_seq FROM bus_count")
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/engine/alert"
 	"signalbox/internal/routine"
 	"signalbox/simulator/load"
@@ -30,7 +30,7 @@ const (
 // watchAlerts records the latency from each probe reading after from to its alert event, until ctx ends.
 func watchAlerts(ctx context.Context, addr string, from time.Time) (*load.Histogram, error) {
 	// A subscription to any table includes the alerts, so choose a small one.
-	events, err := client.New(addr).Open(ctx, "/v1/events?table=full_bus")
+	events, err := admin.New(addr).Open(ctx, "/v1/events?table=full_bus")
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (r *run) sampleAt(ctx context.Context, at time.Time) (sample, error) {
 	}
 
 	for i, addr := range r.cores.Addrs {
-		status, err := client.New(addr).Status(ctx)
+		status, err := admin.New(addr).Status(ctx)
 		if err != nil {
 			return s, err
 		}

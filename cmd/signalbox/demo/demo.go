@@ -24,7 +24,7 @@ import (
 	"signalbox/cmd/signalbox/city"
 	"signalbox/core/api"
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/deploy/dev/freeport"
 	"signalbox/edge"
 	"signalbox/edge/decode"
@@ -71,7 +71,7 @@ type world struct {
 
 	cores  []*child
 	addrs  []string // addresses of the cores
-	core   *client.Client
+	core   *admin.Client
 	agents []*edge.Agent // the last one is that of tunnelBus
 	link   local.Link    // the uplink of tunnelBus, which tunnels cut
 	page   string        // URL of the web UI
@@ -199,7 +199,7 @@ func (w *world) startCores(ctx context.Context, wg *sync.WaitGroup) error {
 			}
 		})
 	}
-	w.core = client.New("http://" + strings.Join(w.addrs, ",http://"))
+	w.core = admin.New("http://" + strings.Join(w.addrs, ",http://"))
 	return nil
 }
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 )
 
 // cluster answers like a core node that has counted these readings. Whoever asks again waits for readings that never come: giveUp ends that.
@@ -61,7 +61,7 @@ func TestReconcileCatches(t *testing.T) {
 			var out strings.Builder
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			w := &world{opt: Options{Out: &out}, core: client.New(cluster(t, c.counted, c.perBus, cancel).URL),
+			w := &world{opt: Options{Out: &out}, core: admin.New(cluster(t, c.counted, c.perBus, cancel).URL),
 				sent: tally{readings: 10, perBus: map[string]int64{"a": 6, "b": 4}}}
 			if err := w.reconcile(ctx); (err == nil) != c.good {
 				t.Errorf("error %v, want none: %v", err, c.good)

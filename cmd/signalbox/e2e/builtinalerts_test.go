@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 )
 
 // timingAlerts are the built-in alerts that a slow or full machine can cause, or the moment of a health sample.
@@ -19,7 +19,7 @@ const pagesQuery = "SELECT rule FROM alerts_history WHERE rule_group = 'signalbo
 	"UNION SELECT code FROM `$conditions` WHERE notify"
 
 // expectPages fails if a healthy system has raised a built-in alert other than the expected ones.
-func expectPages(t testing.TB, core *client.Client, expected ...string) {
+func expectPages(t testing.TB, core *admin.Client, expected ...string) {
 	t.Helper()
 	var csv string
 	eventually(t, "the built-in alerts", func(ctx context.Context) error {
@@ -44,7 +44,7 @@ func unexpectedPages(pages, expected []string) error {
 	return nil
 }
 
-func conditionsOf(t testing.TB, core *client.Client) string {
+func conditionsOf(t testing.TB, core *admin.Client) string {
 	s, err := core.Status(t.Context())
 	return fmt.Sprint(s.Conditions, err)
 }

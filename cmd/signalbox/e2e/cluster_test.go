@@ -16,6 +16,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 )
 
@@ -32,10 +33,10 @@ type cluster struct {
 	lan    *lan       // nil: everything is on loopback
 	agents []*process
 	edges  []string // addresses of the agents' /healthz
-	all    *client.Client
-	one    []*client.Client // per node
-	common string           // YAML that is the same on all nodes
-	older  string           // folder with the programs of an older release, with which it starts; "" = those of today
+	all    *admin.Client
+	one    []*admin.Client // per node
+	common string          // YAML that is the same on all nodes
+	older  string          // folder with the programs of an older release, with which it starts; "" = those of today
 }
 
 // startCluster starts core nodes.
@@ -77,9 +78,9 @@ func (c *cluster) startCores(settings string) {
 		c.enter()
 	}
 	for i := range c.addrs {
-		c.one = append(c.one, client.New(c.url(i)))
+		c.one = append(c.one, admin.New(c.url(i)))
 	}
-	c.all = client.New(c.urls())
+	c.all = admin.New(c.urls())
 	c.leads()
 }
 
@@ -97,7 +98,7 @@ func (c *cluster) leads() (i int) {
 func (c *cluster) enter() {
 	c.t.Helper()
 	eventually(c.t, "a token", func(ctx context.Context) error {
-		made, err := client.NewWith("", client.Access{DataDir: filepath.Join(c.dir, "core1")}).CreateToken(ctx, api.TokenRequest{Name: "test", Role: auth.Admin})
+		made, err := admin.NewWith("", client.Access{DataDir: filepath.Join(c.dir, "core1")}).CreateToken(ctx, api.TokenRequest{Name: "test", Role: auth.Admin})
 		if err == nil {
 			c.t.Setenv("SIGNALBOX_TOKEN", made.Secret)
 		}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
 )
@@ -77,7 +77,7 @@ func compareSite(t *testing.T, name string, builds [2]string, accepted map[strin
 				t.Error("the script has no upgrade")
 			}
 			s.compare(topics(), builtInAlerts())
-			expectPages(t, client.New(s.sides[newSide].addr), siteAlerts[name]...)
+			expectPages(t, admin.New(s.sides[newSide].addr), siteAlerts[name]...)
 			for key := range accepted {
 				if strings.HasPrefix(key, name+"/") && s.values[key] == "" {
 					t.Errorf("%s lists %q, which is not observed", acceptedPath, key)

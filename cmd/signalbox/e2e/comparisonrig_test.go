@@ -18,7 +18,7 @@ import (
 
 	paho "github.com/eclipse/paho.mqtt.golang"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 	"signalbox/simulator/load/local"
 )
@@ -275,7 +275,7 @@ func (s *site) awaitSinks() {
 	s.t.Helper()
 	s.each(func(d *deployment) {
 		eventually(d.t, "the sinks of the "+d.label+" build", func(ctx context.Context) error {
-			status, err := client.New(d.addr).Status(ctx)
+			status, err := admin.New(d.addr).Status(ctx)
 			if err != nil {
 				return err
 			}
@@ -368,11 +368,11 @@ func (s *site) install() {
 func (s *site) awaitLevel() {
 	s.t.Helper()
 	eventually(s.t, "the new feature level", func(ctx context.Context) error {
-		want, err := client.New(s.sides[newSide].addr).Status(ctx)
+		want, err := admin.New(s.sides[newSide].addr).Status(ctx)
 		if err != nil {
 			return err
 		}
-		got, err := client.New(s.sides[upgradedSide].addr).Status(ctx)
+		got, err := admin.New(s.sides[upgradedSide].addr).Status(ctx)
 		if err == nil && got.Level != want.Level {
 			return fmt.Errorf("it is %d instead of %d", got.Level, want.Level)
 		}

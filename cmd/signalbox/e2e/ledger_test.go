@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/simulator/fleet"
 	"signalbox/simulator/load"
 	"signalbox/simulator/oracle"
@@ -127,7 +127,7 @@ type lateRow struct {
 }
 
 // lateRows asks for what each query found too late.
-func lateRows(ctx context.Context, c *client.Client) (map[string]map[lateRow]int, error) {
+func lateRows(ctx context.Context, c *admin.Client) (map[string]map[lateRow]int, error) {
 	rows, err := c.Query(ctx, "SELECT query, `row` FROM `bus$late`")
 	if err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"signalbox/core/api"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
 )
@@ -105,7 +105,7 @@ func TestPage(t *testing.T) {
 		return err
 	})
 	b := openBrowser(t, url)
-	core := client.New(listen)
+	core := admin.New(listen)
 	b.checkFleet(t, core, buses)
 	b.showUTC(t)
 	b.checkRoutes(t, core)
@@ -130,7 +130,7 @@ func TestPage(t *testing.T) {
 }
 
 // checkFleet reads page and API until the page has shown, several times, a total that the API gave within the last ten seconds.
-func (b *browser) checkFleet(t *testing.T, core *client.Client, buses int) {
+func (b *browser) checkFleet(t *testing.T, core *admin.Client, buses int) {
 	t.Helper()
 	type seen struct {
 		total string
@@ -171,7 +171,7 @@ func (b *browser) checkFleet(t *testing.T, core *client.Client, buses int) {
 }
 
 // checkRoutes wants every window on the page to be one that the API gives, with the same numbers: windows do not change.
-func (b *browser) checkRoutes(t *testing.T, core *client.Client) {
+func (b *browser) checkRoutes(t *testing.T, core *admin.Client) {
 	t.Helper()
 	eventually(t, "windows on the page", func(ctx context.Context) error {
 		shown, err := b.table("rows:route_load")
@@ -320,7 +320,7 @@ func (b *browser) checkTry(t *testing.T) {
 	}
 }
 
-func (b *browser) checkReadings(t *testing.T, core *client.Client) {
+func (b *browser) checkReadings(t *testing.T, core *admin.Client) {
 	t.Helper()
 	eventually(t, "the count of readings on the page", func(ctx context.Context) error {
 		before, err := core.Status(ctx)
@@ -347,7 +347,7 @@ func (b *browser) checkReadings(t *testing.T, core *client.Client) {
 }
 
 // checkNodes compares the nodes.
-func (b *browser) checkNodes(t *testing.T, core *client.Client) {
+func (b *browser) checkNodes(t *testing.T, core *admin.Client) {
 	t.Helper()
 	b.open(t, "/pipeline")
 	eventually(t, "nodes on the page", func(ctx context.Context) error {
@@ -374,7 +374,7 @@ func (b *browser) checkNodes(t *testing.T, core *client.Client) {
 }
 
 // checkAlert waits for a full bus on the page, and until it is gone from there because the alert resolved.
-func (b *browser) checkAlert(t *testing.T, core *client.Client, database string) {
+func (b *browser) checkAlert(t *testing.T, core *admin.Client, database string) {
 	t.Helper()
 	var fired map[string]bool
 	eventually(t, "an alert to fire on the page", func(context.Context) (err error) {
@@ -441,7 +441,7 @@ func alertState(ctx context.Context, database, bus string) (string, error) {
 }
 
 // active asks /v1/alerts whether the alert of a bus is still pending or firing.
-func active(ctx context.Context, core *client.Client, bus string) (bool, error) {
+func active(ctx context.Context, core *admin.Client, bus string) (bool, error) {
 	list, err := core.Alerts(ctx)
 	if err != nil {
 		return false, err

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
 )
@@ -28,7 +28,7 @@ func TestChaosReplacedServer(t *testing.T) {
 	p.untilApplied(200)
 	p.addrs[lost] = devservices.FreeAddress(t)
 	p.cores[lost] = p.node(lost, []string{"core1", "core2", "core4"})
-	p.one[lost], p.all = client.New(p.url(lost)), client.New(p.urls())
+	p.one[lost], p.all = admin.New(p.url(lost)), admin.New(p.urls())
 	p.cores[lost].start()
 	begun := time.Now()
 	t.Log(mustRun(t, "signalbox", "cluster", "replace", "--core", p.urls(), "core3", "core4="+p.addrs[lost]))

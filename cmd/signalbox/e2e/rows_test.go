@@ -16,7 +16,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver
 	_ "modernc.org/sqlite"             // the driver
 
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 )
 
@@ -59,7 +59,7 @@ func line(cells ...any) string {
 }
 
 // fromAPI reads a table through /v1/query of one node.
-func fromAPI(ctx context.Context, c *client.Client, r resultTable) ([]string, error) {
+func fromAPI(ctx context.Context, c *admin.Client, r resultTable) ([]string, error) {
 	rows, err := c.Query(ctx, "SELECT "+r.list("`")+" FROM "+r.name)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
 )
@@ -99,7 +100,7 @@ func TestTenCommands(t *testing.T) {
 	if count > 10 {
 		t.Errorf("these are %d commands", count)
 	}
-	core := client.NewWith("https://127.0.0.3:"+port, client.Access{CA: filepath.Join(dir, "127.0.0.1", "ca.pem")})
+	core := admin.NewWith("https://127.0.0.3:"+port, client.Access{CA: filepath.Join(dir, "127.0.0.1", "ca.pem")})
 	eventually(t, "three nodes and the agent", func(ctx context.Context) error {
 		s, err := core.Status(ctx)
 		if err != nil {

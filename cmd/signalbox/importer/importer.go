@@ -16,7 +16,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -55,7 +55,7 @@ type Import struct {
 	Added, Known   int64 // readings that were sent, and readings that the cluster or another file already had
 
 	opt    Options
-	core   *client.Client
+	core   *admin.Client
 	schema *column.Schema
 	latest int64  // the latest event time that the cluster accepts, µs
 	frames uint64 // frame count in the cluster's last answer, which the next request repeats
@@ -94,7 +94,7 @@ type Import struct {
 }
 
 // Begin fetches the stream's declaration from the cluster, validates the options and starts an import.
-func Begin(ctx context.Context, core *client.Client, o Options) (*Import, error) {
+func Begin(ctx context.Context, core *admin.Client, o Options) (*Import, error) {
 	plan, err := core.Import(ctx, catalog.ImportRequest{Do: catalog.ImportPlan, Stream: o.Stream})
 	if err != nil {
 		return nil, err

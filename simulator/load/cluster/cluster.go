@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
 	"signalbox/simulator/load"
@@ -149,7 +149,7 @@ func Run(ctx context.Context, cfg Config, w *Work) (res Result, err error) {
 	}
 	defer func() { err = errors.Join(err, cores.Stop()) }()
 
-	core := client.New(strings.Join(cores.Addrs, ","))
+	core := admin.New(strings.Join(cores.Addrs, ","))
 	if _, err := core.Apply(ctx, catalog.Request{Files: []catalog.File{catalog.Text("w1.sql", script())}}); err != nil {
 		return res, err
 	}
@@ -193,7 +193,7 @@ func script() string {
 }
 
 // push runs the agents, spread over the nodes, and returns the bytes they sent.
-func push(ctx context.Context, core *client.Client, addrs []string, w *Work) (sent uint64, err error) {
+func push(ctx context.Context, core *admin.Client, addrs []string, w *Work) (sent uint64, err error) {
 	agents := make([]*uplink.Agent, len(w.parts))
 	for i := range agents {
 		if agents[i], err = uplink.Dial(ctx, addrs[i%len(addrs)], fmt.Sprintf("agent%02d", i+1)); err != nil {
@@ -240,7 +240,7 @@ func push(ctx context.Context, core *client.Client, addrs []string, w *Work) (se
 
 // waitForAgents waits until the first heartbeat of every agent has been applied. It polls, because heartbeats are not
 // acknowledged.
-func waitForAgents(ctx context.Context, core *client.Client, agents int) error {
+func waitForAgents(ctx context.Context, core *admin.Client, agents int) error {
 	return load.Eventually(ctx, time.Minute, "the watermark to include every agent", func(ctx context.Context) error {
 		s, err := core.Status(ctx)
 		if err != nil {
@@ -256,7 +256,7 @@ func waitForAgents(ctx context.Context, core *client.Client, agents int) error {
 }
 
 // waitForWindows waits until every window has been emitted.
-func waitForWindows(ctx context.Context, core *client.Client, windows int) error {
+func waitForWindows(ctx context.Context, core *admin.Client, windows int) error {
 	return load.Eventually(ctx, time.Minute, fmt.Sprintf("%d windows to close", windows), func(ctx context.Context) error {
 		rows, err := core.Query(ctx, "SELECT count(*) FROM Q1")
 		if err != nil {
@@ -273,7 +273,7 @@ func waitForWindows(ctx context.Context, core *client.Client, windows int) error
 func waitUntilStored(ctx context.Context, addrs []string, w *Work) error {
 	return load.Eventually(ctx, time.Minute, "every node to store everything", func(ctx context.Context) error {
 		for _, addr := range addrs {
-			s, err := client.New(addr).Status(ctx)
+			s, err := admin.New(addr).Status(ctx)
 			if err != nil {
 				return err
 			}

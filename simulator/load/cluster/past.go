@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"signalbox/core/catalog"
-	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/simulator/load/uplink"
 	"signalbox/simulator/w1"
 )
@@ -15,7 +15,7 @@ import (
 // Past loads the given number of seconds of workload W1 into a running cluster, as the stream "past".
 func Past(ctx context.Context, addrs []string, seconds int) error {
 	const name = "past"
-	core := client.New(strings.Join(addrs, ","))
+	core := admin.New(strings.Join(addrs, ","))
 	declared := strings.Replace(w1.Schema, "STREAM bus ", "STREAM "+name+" ", 1)
 	if _, err := core.Apply(ctx, catalog.Request{Files: []catalog.File{catalog.Text("past.sql", declared)}}); err != nil {
 		return err

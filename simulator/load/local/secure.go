@@ -11,6 +11,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/client"
+	"signalbox/core/client/admin"
 	"signalbox/internal/certs"
 	"signalbox/internal/routine"
 )
@@ -49,7 +50,7 @@ func Secure(dir string, nodes int, agent string) error {
 // of this process. It retries until ctx ends.
 func (c *Cores) Enter(ctx context.Context) error {
 	for {
-		made, err := client.NewWith("", client.Access{DataDir: c.Dirs[0]}).
+		made, err := admin.NewWith("", client.Access{DataDir: c.Dirs[0]}).
 			CreateToken(ctx, api.TokenRequest{Name: "load", Role: auth.Admin})
 		if err == nil {
 			return errors.Join(

@@ -1,16 +1,18 @@
-package client
+package admin
 
 import (
 	"context"
 	"net/http"
 
 	"signalbox/core/api"
+	"signalbox/core/client"
 	"signalbox/internal/errcode"
 )
 
 // EditRow adds, changes or deletes a row of an editable table.
 func (c *Client) EditRow(ctx context.Context, edit api.RowEdit) (*api.ActionDone, error) {
-	return post[api.ActionDone](ctx, c, api.RowsPath, edit)
+	r := client.Request{Path: api.RowsPath, Check: "check by querying the table"}
+	return post[api.ActionDone](ctx, c, r, edit)
 }
 
 // LoadRows adds and changes the rows of a file in an editable table.
@@ -21,12 +23,15 @@ func (c *Client) LoadRows(ctx context.Context, load api.RowLoad) (*api.RowsChang
 	}
 
 	var done api.RowsChanged
-	r := request{method: http.MethodPost, path: api.LoadRowsPath, contentType: kind, body: body, noTimeout: true}
-	return &done, c.do(ctx, r, &done)
+	return &done, c.Do(ctx, client.Request{
+		Method: http.MethodPost, Path: api.LoadRowsPath, ContentType: kind, Body: body, NoTimeout: true,
+		Idempotent: load.DryRun,
+		Check:      "check by repeating the command with --dry-run",
+	}, &done)
 }
 
 // Poll polls the source of a table now.
 func (c *Client) Poll(ctx context.Context, table string) (*api.RowsChanged, error) {
-	var done api.RowsChanged
-	return &done, c.postJSON(ctx, request{path: api.PollPath, noTimeout: true}, api.PollRequest{Table: table}, &done)
+	r := client.Request{Path: api.PollPath, NoTimeout: true, Idempotent: true}
+	return post[api.RowsChanged](ctx, c, r, api.PollRequest{Table: table})
 }
