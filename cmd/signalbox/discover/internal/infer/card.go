@@ -23,7 +23,7 @@ const (
 	shownColumns = 8
 )
 
-// CardColumns are the columns that the user sees first.
+// CardColumns returns the names of the columns that a stream's card shows.
 func CardColumns(s *model.Stream) []string {
 	names := append(s.Keys(), "time")
 	if name, _ := render.DeviceColumn(s); name != "" {
@@ -49,7 +49,7 @@ func CardColumns(s *model.Stream) []string {
 // Card is what the user confirms about one stream.
 type Card struct {
 	Stream                   string
-	Rows                     *column.Batch // the first latest values
+	Rows                     *column.Batch // the first rows of the table of latest values
 	TotalRows, HiddenColumns int
 	Decisions                []Decision      // device, time, units and silence
 	Findings                 []model.Finding // the most severe first
@@ -77,7 +77,7 @@ func (d *Decision) offer(when string, list ...model.Override) {
 	}
 }
 
-// offerFixes offers the fixes of the findings of some checks.
+// offerFixes offers the fixes of those findings that come from the named checks.
 func (d *Decision) offerFixes(list []model.Finding, names ...model.CheckName) {
 	for _, found := range list {
 		if slices.Contains(names, found.Check) && len(found.Fix) > 0 {
@@ -86,7 +86,7 @@ func (d *Decision) offerFixes(list []model.Finding, names ...model.CheckName) {
 	}
 }
 
-// MaxCardFindings is how many findings a card shows unless all are asked for.
+// MaxCardFindings is the number of findings that a card shows unless the user asks for all of them.
 const MaxCardFindings = 3
 
 const (
@@ -156,7 +156,7 @@ func (f *Plan) deviceDecision(s *model.Stream, c *Card) Decision {
 	return d
 }
 
-// exampleDevices lists the keys of the first rows, which are their first columns.
+// exampleDevices lists the device keys of a card's first rows. The key is in the first width columns.
 func exampleDevices(c *Card, width int) string {
 	var list []string
 	for row := range min(c.Rows.Len, maxExamples) {
@@ -175,7 +175,7 @@ func exampleDevices(c *Card, width int) string {
 	return strings.Join(list, ", ")
 }
 
-// keyReasons says why the key columns were chosen, with one line for those that have the same reason.
+// keyReasons explains why the key columns were chosen. Columns with the same reason share a line.
 func keyReasons(s *model.Stream) (lines []string) {
 	var reasons []string
 	columns := map[string][]string{}
@@ -240,7 +240,8 @@ func timeDecision(s *model.Stream, c *Card) Decision {
 			"the numbers in the list "+prose.Name(t.Rows)+" are stored as consecutive readings, the newest last")
 	}
 
-	if t.Stream != "" && t.Base == nil { // otherwise the time cannot be set
+	// The time cannot be set for line protocol, or for a draft that extends an existing mapping.
+	if t.Stream != "" && t.Base == nil {
 		d.offerFixes(c.Findings, model.TimeField, model.TimeZone, model.TimeStalled)
 		if at >= 0 {
 			received := model.Setting{Stream: s.Name, Column: model.TimeColumn, Key: "from", Value: "received"}
@@ -298,7 +299,7 @@ const (
 	ConstantNumbers  = "check whether these constant or outlying values are error codes"
 )
 
-// observe lists numbers that were taken as sent, and offers to change the first.
+// observe lists numbers that are stored as sent, and offers a setting for the first of them.
 func (d *Decision) observe(label string, list []check.Observation) {
 	if len(list) == 0 {
 		return

@@ -9,8 +9,8 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/prose"
 )
 
-// fixEffects says when to choose an override and what it does, by KEY=VALUE or KEY of a --set, or else by flag.
-// COLUMN and VALUE in a text stand for those of the override.
+// fixEffects holds the texts that say when to choose an override and what it does. It is indexed by the KEY=VALUE or
+// the KEY of a --set, or else by the flag. COLUMN and VALUE in a text stand for those of the override.
 var fixEffects = map[string]string{
 	"divide=1":    "If the guessed scale of COLUMN is wrong, this stores its values as sent.",
 	"divide=-1":   "If COLUMN should be negative, this negates it.",

@@ -24,7 +24,8 @@ func kindsBeside(old []decode.Mapping, messages []recording.Message) (out []mode
 		before, name, _ := strings.Cut(m.Topic, "/{")
 		at := strings.LastIndexByte(before, '/')
 		word := vocab.Snake(vocab.Singular(before[at+1:]))
-		named := (name != "" && vocab.IsKind(word)) || strings.HasPrefix(name, word+"}") // a kind, not a place
+		// The level before the device must name a kind of device, and not a place.
+		named := (name != "" && vocab.IsKind(word)) || strings.HasPrefix(name, word+"}")
 
 		for i := 0; named && at > 0 && i < len(messages); i++ {
 			rest, beside := strings.CutPrefix(messages[i].Topic, before[:at+1])
@@ -60,7 +61,7 @@ func kindsBeside(old []decode.Mapping, messages []recording.Message) (out []mode
 			return m.Topic != list[0].Topic
 		})
 		if alone && isMultiValueObject(list[0].Payload) && isChosenName(name) {
-			kind += "/{device}" // the first of its kind
+			kind += "/{device}" // the first device of its kind
 		}
 		out = append(out, model.Devices(kind))
 	}

@@ -88,10 +88,11 @@ func section(heading string, lines []string) string {
 	return "\n" + heading + ":\n  - " + strings.Join(lines, "\n  - ") + "\n"
 }
 
-// Lengths at which text is truncated in messages, in characters.
+// These are the lengths, in characters, at which text is truncated in messages.
 const (
 	maxFindingLength = 1400 // room for a list of prose.MaxListLength and the remedy
 	maxNameLength    = 60
 )
 
-const MaxListed = 20 // topics that are not read, in comments and on the terminal
+// MaxListed is the largest number of skipped topics or lost values that one section of the output lists.
+const MaxListed = 20

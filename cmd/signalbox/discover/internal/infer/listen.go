@@ -8,7 +8,7 @@ import (
 	"signalbox/edge/recording"
 )
 
-// Limits of a Listener. Messages beyond them are only counted.
+// These are the limits of a Listener. Messages beyond them are only counted.
 const (
 	maxPerSender    = 200
 	minPerSender    = 3 // kept even beyond softMaxMessages
@@ -54,14 +54,14 @@ func (l *Listener) Add(m recording.Message) {
 	l.bytes += len(m.Topic) + len(m.Payload)
 }
 
-// Messages returns what was kept.
+// Messages returns the messages that were kept.
 func (l *Listener) Messages() []recording.Message {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.messages[:len(l.messages):len(l.messages)]
 }
 
-// Heard returns how many messages and topics there were.
+// Heard returns the number of messages received, and the number of topics among those that were kept.
 func (l *Listener) Heard() (messages, topics int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

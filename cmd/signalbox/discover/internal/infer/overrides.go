@@ -165,7 +165,8 @@ func (o *Options) AsFlags() (flags []string) {
 func Forgotten(folder string, opt Options) (flags []string) {
 	subject := func(flag string) string {
 		about, _, _ := strings.Cut(strings.ReplaceAll(flag, "'", ""), "=")
-		if strings.HasSuffix(about, ".no_value") { // it adds to the others
+		// A no_value setting adds to the earlier ones instead of replacing them.
+		if strings.HasSuffix(about, ".no_value") {
 			return flag
 		}
 		return about

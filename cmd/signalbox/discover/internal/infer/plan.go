@@ -29,12 +29,12 @@ import (
 type Options struct {
 	Broker   render.Broker
 	Zone     string              // local time zone, assumed for device clocks that match it
-	Now      time.Time           // of the newest message
-	Engine   engine.Options      // of the core, for the trial run
-	Old      []decode.Mapping    // of the folder that these messages are added to
+	Now      time.Time           // time of the newest message
+	Engine   engine.Options      // the core's options, for the trial run
+	Old      []decode.Mapping    // existing mappings of the folder that is being extended
 	Known    []recording.Message // messages that Old reads
 	Earlier  map[string]bool     // topics with messages from before the capture, which show no interval
-	Taken    []string            // names that streams and tables have already
+	Taken    []string            // names of existing streams and tables
 	Topics   []string            // the subscriptions
 	Keys     map[string][]string // key columns by stream; inferred for other streams
 	Pivots   map[string][]string // pivot columns by stream; inferred for other streams
@@ -42,7 +42,7 @@ type Options struct {
 	Settings []model.Setting     // facts about columns and times
 	Bytes    []string            // topics with raw binary payloads
 	Formats  map[string]string   // protobuf types by topic, and frame formats by STREAM.COLUMN
-	Schema   string              // .proto file of binary messages, "" if none
+	Schema   string              // .proto file for binary messages, or ""
 }
 
 // Plan is the configuration inferred from some messages.
@@ -56,7 +56,7 @@ type Plan struct {
 	Guesses             []model.Guess                  // uncertain device keys
 	Integers, Constants map[string][]check.Observation // by stream
 	Engine              *engine.Engine                 // after the trial run
-	Group               string                         // of the alert rules
+	Group               string                         // name of the group of alert rules
 }
 
 // Pass is the state of one run through the stages.
@@ -65,7 +65,7 @@ type Pass struct {
 	Schema       *sample.Schema
 	Clock        clock.Chooser
 	Settings     model.SettingList
-	Keys, pivots map[string][]string // from the user, by stream
+	Keys, pivots map[string][]string // set by the user, by stream
 	laterKeys    map[string][]string // keys that apply after the pivot
 	keyGuesses   keys.Guesses
 	columns.StreamNames
@@ -168,7 +168,7 @@ func (f *Plan) draft(a *Pass, messages []recording.Message) error {
 }
 
 // withoutDuplicates drops immediate redeliveries by a broker or bridge, whose repeated numbers and IDs would look like
-// device names. A short payload is kept if another came in between: on, off, on.
+// device names. A repeated short payload is kept if a different one came in between, as in on, off, on.
 func withoutDuplicates(messages []recording.Message) (out []recording.Message) {
 	const maxShortPayload = 16
 	last := map[[2]string]time.Time{}
@@ -202,7 +202,7 @@ func withoutDeleted(messages []recording.Message) []recording.Message {
 	})
 }
 
-// Files are the files of the folder, by name.
+// Files returns the contents of the generated files, by file name.
 func (f *Plan) Files() map[string]string {
 	return map[string]string{"edge.yaml": f.EdgeYAML(), "pipeline.sql": f.PipelineSQL(), "rules.yaml": f.RulesYAML(),
 		"page.yaml": f.PageYAML()}
@@ -219,13 +219,14 @@ func atRecordTime(messages []recording.Message) []recording.Message {
 		}
 	}
 
-	if changed { // partitions arrive one after the other
+	// Restore the order of time, because partitions are read one after the other.
+	if changed {
 		slices.SortStableFunc(out, func(x, y recording.Message) int { return x.At.Compare(y.At) })
 	}
 	return out
 }
 
-// StreamNames are the names of the streams that were found.
+// StreamNames returns the names of the inferred streams.
 func (f *Plan) StreamNames() (out []string) {
 	for _, s := range f.Streams {
 		out = append(out, s.Name)

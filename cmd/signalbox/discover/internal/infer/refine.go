@@ -27,7 +27,7 @@ import (
 	"signalbox/internal/errcode"
 )
 
-// refine settles the mappings, and again after pivots and scales have changed them.
+// refine settles the types and keys of the mappings. It settles them again after pivots or scales have changed them.
 func (f *Plan) refine(a *Pass, messages []recording.Message, now time.Time) (*model.Trial, error) {
 	var first [][]model.Column
 	for _, t := range f.Drafts {
@@ -64,8 +64,8 @@ func (f *Plan) refine(a *Pass, messages []recording.Message, now time.Time) (*mo
 	return f.Settle(a, messages, now)
 }
 
-// applyPivots gives each measurement name a column and settles the mappings again. first holds the columns from which
-// a later round starts.
+// applyPivots gives each measurement name a column, and settles the mappings again. first holds each draft's columns,
+// from which a later round starts. It is updated for the drafts that are pivoted.
 func (f *Plan) applyPivots(a *Pass, t *model.Trial, first [][]model.Column, messages []recording.Message,
 	now time.Time) (*model.Trial, error) {
 	if err := f.validateColumns("--pivot", a.pivots); err != nil {
@@ -118,7 +118,7 @@ func splitKeys(messages []recording.Message, opt Options) (now, later map[string
 	opt.Settings, _ = splitSettings(opt.Settings, opt.Keys, opt.Pivots)
 	opt.Keys = nil
 	f, err := inferPrepared(messages, opt)
-	if err != nil { // the run with the keys reports it
+	if err != nil { // the run with the user's keys reports the error
 		return now, later
 	}
 
@@ -181,10 +181,12 @@ func (f *Plan) propagateKeys() (changed bool) {
 	return changed
 }
 
-// Settle tries the mappings on the messages until their types and keys fit.
+// Settle runs the mappings on the messages and corrects their types and keys, until nothing changes or maxRounds is
+// reached.
 func (f *Plan) Settle(a *Pass, messages []recording.Message, now time.Time) (t *model.Trial, err error) {
 	skipped := func(topic string) bool { _, d := topics.MatchTopic(topic); return d != nil && d.Skip != "" }
-	var unknown error // from the first round: later ones lack the topic levels that are not keys
+	// Keep the earliest error about --key, because later rounds lack the topic levels that are not keys.
+	var unknown error
 
 	for range maxRounds {
 		var maps []decode.Mapping
@@ -208,20 +210,23 @@ func (f *Plan) Settle(a *Pass, messages []recording.Message, now time.Time) (t *
 		}
 	}
 
-	if err := f.validateColumns("--key", a.Keys); err != nil { // rows inherit their parents' keys in a later round
+	// Only the last round decides whether --key is valid, because rows inherit their parents' keys in a later round.
+	if err := f.validateColumns("--key", a.Keys); err != nil {
 		return nil, cmp.Or(unknown, err)
 	}
 	return t, nil
 }
 
-// Complete tries the mappings and the pipeline on the messages. What does not fit is fixed where that is possible.
+// Complete runs the mappings and the pipeline on the messages. It corrects the mappings where it can, and reports the
+// remaining problems as findings.
 func (f *Plan) Complete(a *Pass, messages []recording.Message, now time.Time) error {
 	if len(f.Drafts) == 0 {
 		return errUnreadable
 	}
 
 	silences := slices.DeleteFunc(slices.Clone(a.Settings), func(s model.Setting) bool { return !s.IsSilence() })
-	a.Settings = slices.DeleteFunc(slices.Clone(a.Settings), model.Setting.IsSilence) // no mapping has them
+	// Silence timeouts belong to the alert rules, so they are not applied to the mappings.
+	a.Settings = slices.DeleteFunc(slices.Clone(a.Settings), model.Setting.IsSilence)
 	first, last := splitSettings(a.Settings, a.Keys, a.laterKeys, a.pivots)
 	if err := f.applySettings(a, first); err != nil {
 		return err
@@ -245,7 +250,8 @@ func (f *Plan) Complete(a *Pass, messages []recording.Message, now time.Time) er
 
 // review runs the pipeline on the readings, and then the checks.
 func (f *Plan) review(a *Pass, t *model.Trial) error {
-	readings := make([]*model.Readings, len(f.Streams)) // before the run, which changes the batches
+	// Collect the readings first, because running the pipeline changes the batches.
+	readings := make([]*model.Readings, len(f.Streams))
 	for i, s := range f.Streams {
 		readings[i] = s.Readings(t.Batches)
 		s.Late = alerts.Lateness(s, readings[i], t.At)
@@ -281,7 +287,8 @@ func (f *Plan) review(a *Pass, t *model.Trial) error {
 	return nil
 }
 
-// isAnswered reports a finding that a stage made before the settings were applied, and that one of them settles.
+// isAnswered reports whether one of the user's settings resolves a finding. Stages make some findings before the
+// settings are applied.
 func (f *Plan) isAnswered(found model.Finding) bool {
 	settings := model.SettingList(f.Options.Settings)
 	hasZone := slices.ContainsFunc(f.Drafts, func(t *model.Draft) bool {
@@ -323,9 +330,10 @@ func (f *Plan) RunPipeline(t *model.Trial) error {
 	return nil
 }
 
-const maxRounds = 5 // of trying the mappings and correcting them
+// maxRounds limits how often Settle runs and corrects the mappings.
+const maxRounds = 5
 
-// subject is what an override decides: the flag and its value up to the equals sign.
+// subject returns what an override decides: its flag, and its value up to the equals sign.
 func subject(o model.Override) string {
 	about, _, _ := strings.Cut(o.Value, "=")
 	return o.Flag + " " + about
@@ -375,7 +383,7 @@ func (f *Plan) setSilences(list []model.Setting) error {
 	return nil
 }
 
-// unifyCase gives line protocol tags and fields that differ only in case the first spelling seen, because SQL has
+// unifyCase renames line protocol tags and fields that differ only in case to the first spelling seen, because SQL has
 // one column for them. If a line has both, the second is dropped, as in the core.
 func unifyCase(t *model.Trial, a *Pass) {
 	first := map[string]string{}

@@ -16,7 +16,8 @@ import (
 // One value may be older than its message: a power meter repeats a gas meter's reading from an hour ago, even if that
 // meter is dead. The user can set the timestamp field of such a value.
 
-// setClock gives a stream a column with the time of one value.
+// setClock applies a COLUMN.time setting, by adding a column for the timestamp of that value. drafts are all drafts of
+// the stream, and having are those with the column.
 func (a *Pass) setClock(drafts, having []*model.Draft, s model.Setting) error {
 	value := columnNamed(having[0], s.Column)
 	if value.Key || (&model.Stream{Drafts: drafts}).SendsChanges() {

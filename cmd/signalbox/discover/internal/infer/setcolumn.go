@@ -20,7 +20,7 @@ import (
 
 // A column that the user changes is decoded again, so that its limits and findings reflect the new values.
 
-// setColumn applies a setting to each draft that has its column.
+// setColumn applies a setting to each draft that has the setting's column.
 func (a *Pass) setColumn(drafts []*model.Draft, s model.Setting) error {
 	for _, t := range drafts {
 		if c := columnNamed(t, s.Column); c != nil && c.Name != s.Column && s.Key == "from" {
@@ -150,7 +150,8 @@ type origin struct {
 	stats  *payload.Stats
 }
 
-// origins finds the drafts in whose messages from has values. when is the condition of the target column.
+// origins resolves the path from for each draft in whose messages it finds values. when is the condition of the target
+// column.
 func (a *Pass) origins(drafts []*model.Draft, from string, when map[string]string) (out []origin, err error) {
 	m := columnPath.FindStringSubmatch(from)
 	why := error(nil)
@@ -211,7 +212,8 @@ func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 			"`$`, write the name of the column that holds that payload")
 	}
 
-	kind := "" // the same in all tables
+	// The column must have the same type in all drafts.
+	kind := ""
 	for _, p := range list {
 		c := naming.NewColumn(p.Draft, model.Candidate{From: p.from, Names: []string{old.Name}, Stats: p.stats}, old.Name)
 		kind = cmp.Or(kind, c.Type)
@@ -231,7 +233,8 @@ func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 			p.column.Split = p.column.Split || p.column.Type == "STRING"
 			p.column.Explained = true
 		}
-		if p.column != nil && p.column.From == c.From { // it gets the same numbers
+		// A copy of another column gets the same numbers, and so the same sentinels.
+		if p.column != nil && p.column.From == c.From {
 			c.NoValue = p.column.NoValue
 		}
 
@@ -252,13 +255,14 @@ func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 
 var wholeMessage = vocab.Compile(`^(\w+\( *)*\$ *([,)]|$)`)
 
-// calculate changes how the values of a column are read.
+// calculate applies a setting that changes how a column's values are read, and recomputes the column's statistics.
 func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error {
 	guessed := c.Undivided(c.Stats.Sentinel) // the inferred sentinel
 	switch c.Settings = append(slices.Clone(c.Settings), s); s.Key {
 	case "unit":
 		c.DisplayUnit = strings.TrimPrefix(s.Value, model.NoColumns)
-		if c.Type == "STRING" { // a suffix of the numbers
+		// For a string, the unit is a suffix of the numbers.
+		if c.Type == "STRING" {
 			c.Unit = c.DisplayUnit
 		}
 	case "divide", "exponent", "bits":
@@ -269,7 +273,8 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 		c.ScaleGuessed = false
 	}
 
-	if s.Key == "no_value" && c.Type == "STRING" && !c.HasSetting("type") { // without that word the rest may be numbers
+	// Without the excluded word, the remaining values may all be numbers.
+	if s.Key == "no_value" && c.Type == "STRING" && !c.HasSetting("type") {
 		rest := c.Column
 		rest.NoValue = append(slices.Clone(c.NoValue), s.Value)
 		if v, err := a.rawValues(t, rest); err == nil && v.Count > 0 {
@@ -282,7 +287,8 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 	if makesDouble(c, s.Key) {
 		c.Type = "DOUBLE"
 	}
-	if s.Key == "bits" && !c.HasSetting("signed") { // the sign inferred for the integer does not apply to its bits
+	// The sign that was inferred for the whole integer does not apply to a range of its bits.
+	if s.Key == "bits" && !c.HasSetting("signed") {
 		c.Signed = 0
 	}
 	singleBit := s.Key == "bits" && vocab.Digits.MatchString(s.Value)
@@ -298,16 +304,19 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 		return err
 	}
 	rescaled := cmp.Or(c.Divide, 1) != 1 || c.Plus != 0
-	if c.Unit != "" && !c.HasSetting("unit") && rescaled { // 1500 W is not 1.5 W
+	// The unit that the device sent no longer applies after scaling: 1500 W is not 1.5 W.
+	if c.Unit != "" && !c.HasSetting("unit") && rescaled {
 		c.DisplayUnit = ""
 	}
 
 	v, err := a.rawValues(t, c.Column)
-	if err != nil && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown { // otherwise its probe has sent no value yet
+	// Finding no value is acceptable for a column whose probe has not sent one yet.
+	if err != nil && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown {
 		return err
 	}
 
-	v.Integers = v.Integers && (c.Stats.Integers || c.Stats.Min > c.Stats.Max) // the device writes 21.0
+	// A device that writes 21.0 does not send integers, although its values have no fractions so far.
+	v.Integers = v.Integers && (c.Stats.Integers || c.Stats.Min > c.Stats.Max)
 	if c.HasNoSentinels() {
 		for f := range v.SentinelCounts {
 			v.Min = min(v.Min, f)
@@ -362,7 +371,7 @@ func (a *Pass) rawValues(t *model.Draft, c decode.Column) (*payload.Stats, error
 	e := (&model.Stream{Name: t.Stream, Drafts: []*model.Draft{t},
 		Columns: []model.Column{{Column: c, Stats: &payload.Stats{}}}}).Readings(tried.Batches)
 	for i, text := range e.Texts[0] {
-		if f, ok := decode.Number(text); ok && c.Type == "DOUBLE" { // 214.0 was 214
+		if f, ok := decode.Number(text); ok && c.Type == "DOUBLE" { // format 214.0 as 214 again
 			e.Texts[0][i] = prose.Number(f)
 		}
 	}

@@ -39,7 +39,8 @@ func (a *Pass) setTime(drafts []*model.Draft) error {
 		return err
 	}
 	for _, p := range list {
-		zone := p.Time.Zone // a device has one for all its clocks
+		// A device uses one time zone for all its timestamps.
+		zone := p.Time.Zone
 		if p.from != p.Time.From {
 			p.Time = decode.Time{Will: p.Time.Will}
 		}
@@ -66,8 +67,9 @@ func (a *Pass) setTime(drafts []*model.Draft) error {
 	return nil
 }
 
-// appliesTimeAt reports whether a stream's time settings are applied at list[at]: at the last time.from, so that it
-// sees the column names of that moment, or else at the last time setting.
+// appliesTimeAt reports whether a stream's time settings are applied at list[at]. They are applied together at the last
+// time.from, so that it sees the column names as they are at that point. Without a time.from, they are applied at the
+// last time setting.
 func appliesTimeAt(list []model.Setting, at int) bool {
 	best := -1
 	for i, s := range list {
@@ -116,9 +118,10 @@ func resolvePaths(t *model.Draft, text string) string {
 	return strings.Join(list, " ")
 }
 
-// validateTime rejects time settings that give no reading a time.
+// validateTime rejects time settings with which no reading gets a timestamp.
 func (a *Pass) validateTime(t *model.Draft) error {
-	if !strings.ContainsAny(t.Time.Plus, "(['") { // then spaces only separate paths
+	// Without functions, brackets or quotes, every space separates two paths.
+	if !strings.ContainsAny(t.Time.Plus, "(['") {
 		for path := range strings.FieldsSeq(strings.TrimPrefix(t.Time.Plus, "-")) {
 			if _, err := a.rawValues(t, decode.Column{From: path}); err != nil {
 				return fmt.Errorf("plus: %w", err)

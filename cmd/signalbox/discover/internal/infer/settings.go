@@ -23,7 +23,7 @@ import (
 // Some facts are only in a device's manual: a scale, a sentinel, the meaning of a byte. The user sets each once, with
 // its mapping key, and all four files reflect it.
 
-// columnKeys write the value of a Setting into a column.
+// columnKeys holds, for each key of a column setting, the function that writes its value into a column.
 var columnKeys = map[string]func(c *decode.Column, value string) error{
 	"name": func(c *decode.Column, v string) error {
 		c.Name = v
@@ -69,7 +69,7 @@ var columnKeys = map[string]func(c *decode.Column, value string) error{
 			c.NoValue = nil
 			return nil
 		}
-		// 19,5, or two numbers
+		// Reject a value such as 19,5, which could be a decimal or two numbers.
 		if _, err := parseNumber(v); err != nil && strings.Contains(v, ",") && strings.Trim(v, "0123456789+-,. ") == "" {
 			return err
 		}
@@ -161,10 +161,11 @@ func splitSettings(list []model.Setting, named ...map[string][]string) (first, l
 	return first, last
 }
 
-// setLast applies settings to settled mappings. Their streams keep their keys.
+// setLast applies settings to mappings that have already settled. The affected streams keep their keys.
 func (f *Plan) setLast(a *Pass, list []model.Setting, messages []recording.Message, now time.Time) (*model.Trial, error) {
 	userKeys := a.Keys
-	defer func() { a.Keys = userKeys }() // the others stay guesses
+	// Afterwards, the keys that the user did not choose must count as guesses again.
+	defer func() { a.Keys = userKeys }()
 	a.Keys = maps.Clone(userKeys)
 	for _, s := range f.Streams {
 		if slices.ContainsFunc(list, func(o model.Setting) bool { return o.Stream == s.Name }) {
@@ -243,7 +244,8 @@ func (f *Plan) Took(s model.Setting) bool {
 	return slices.ContainsFunc(f.Drafts, func(t *model.Draft) bool { return t.Stream == s.Stream })
 }
 
-// maxSilence is below the 30 days after which a device leaves the latest values.
+// maxSilence is the longest silence timeout. It is below the 30 days after which a device leaves the table of latest
+// values.
 const maxSilence = 28 * 24 * time.Hour
 
 func parseSilence(text string) (time.Duration, error) {

@@ -21,10 +21,10 @@ import (
 	"signalbox/engine/column/text"
 )
 
-// Assemble combines the drafts that fill the same stream. batches are the readings that came through them.
+// Assemble combines the drafts that fill the same stream. batches holds the readings that the drafts produced.
 func Assemble(drafts []*model.Draft, batches []*column.Batch) (out []*model.Stream) {
-	tags := map[string]map[string]bool{} // of line protocol, by stream
-	fills := map[string][]*model.Draft{} // and the mappings that fill it
+	tags := map[string]map[string]bool{} // line protocol tags, by stream
+	fills := map[string][]*model.Draft{} // line protocol drafts, by stream
 	find := func(name string) *model.Stream {
 		i := slices.IndexFunc(out, func(s *model.Stream) bool { return strings.EqualFold(s.Name, name) })
 		if i < 0 {
@@ -74,8 +74,8 @@ func Assemble(drafts []*model.Draft, batches []*column.Batch) (out []*model.Stre
 	return out
 }
 
-// streamsOf assembles the streams and runs the stages that work on readings. declared holds the keys from the user.
-// Uncertain keys are added to log; if it is nil, none are chosen.
+// streamsOf assembles the streams and runs the stages that work on readings. declared holds the keys that the user set.
+// Uncertain key decisions are added to log. If log is nil, only certain keys are chosen.
 func streamsOf(drafts []*model.Draft, batches []*column.Batch, declared map[string][]string,
 	log *keys.Guesses) []*model.Stream {
 	out := Assemble(drafts, batches)
@@ -112,12 +112,14 @@ func streamsOf(drafts []*model.Draft, batches []*column.Batch, declared map[stri
 	return out
 }
 
-// weight orders streams for display: those with a main measurement first, then by message count.
+// weight returns the rank of a stream for display, highest first. Streams with a main measurement come first, and then
+// those with more messages.
 func weight(s *model.Stream) (n int) {
 	const mainValueWeight = 1 << 30
 	for _, t := range s.Drafts {
 		n += len(t.Samples)
-		if len(t.Others) > 0 { // the same messages in each
+		// The drafts for earlier readings all have the same messages, so count them once.
+		if len(t.Others) > 0 {
 			break
 		}
 	}
@@ -127,7 +129,7 @@ func weight(s *model.Stream) (n int) {
 	return n
 }
 
-// addLineColumns adds the columns of line protocol, as its readings have them.
+// addLineColumns adds the columns of a batch of line protocol readings to a stream, and updates their statistics.
 func addLineColumns(s *model.Stream, b *column.Batch, tags map[string]bool) {
 	for i, f := range b.Schema.Fields {
 		if i == b.Schema.Time {
