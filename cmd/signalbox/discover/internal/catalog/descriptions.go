@@ -22,14 +22,14 @@ type Description struct {
 	Plus                      float64 // offset, added after dividing
 	Formula                   string  // a template that Divide and Plus cannot express
 	Unlike                    string  // a topic whose device differs from an earlier one in unit or scale
-	Known                     bool    // the last level of the topic is a value of the device, not a device
+	Known                     bool    // the last topic level names a value, not a device
 }
 
 // shortKeys expands Home Assistant's abbreviations.
 var shortKeys = map[string]string{"stat_t": "state_topic", "val_tpl": "value_template",
 	"unit_of_meas": "unit_of_measurement", "dev_cla": "device_class", "dev": "device", "cmps": "components"}
 
-// template finds the field that a value_template shows: {{ value_json.power | round(1) }}.
+// template finds the field that a value_template shows, as in {{ value_json.power | round(1) }}.
 var (
 	template = vocab.Compile(`value_json((?:\.\w+|\[\s*(?:'[^']+'|"[^"]+"|\d+)\s*\])+)`)
 	Wordy    = vocab.Compile(`\pL{3}`) // a meaningful name, unlike t1
@@ -100,7 +100,7 @@ func FieldsByName(v *decode.Value) map[string]decode.Value {
 	return out
 }
 
-// addProperties adds the units that a device of Homie 5 describes.
+// addProperties adds the units from the description of a Homie 5 device.
 func addProperties(out map[string][]Description, device string, nodes decode.Value) {
 	for _, node := range nodes.Members {
 		for _, p := range FieldsByName(&node)["properties"].Members {
@@ -111,7 +111,8 @@ func addProperties(out map[string][]Description, device string, nodes decode.Val
 	}
 }
 
-// addEntity adds one Home Assistant entity. Its state topic defaults to that of the whole configuration.
+// addEntity adds the description of one Home Assistant entity. Its state topic defaults to that of the whole
+// configuration.
 func addEntity(out map[string][]Description, whole, part map[string]decode.Value) {
 	lookup := func(key string) string { return cmp.Or(part[key].Text, whole[key].Text) }
 	topic := lookup("state_topic")

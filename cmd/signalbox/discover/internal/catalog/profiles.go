@@ -30,7 +30,7 @@ type Profile struct {
 	signature vocab.Pattern
 }
 
-// ValueProfile is what a profile knows about some fields, or last topic levels.
+// ValueProfile is what a profile knows about the fields, or last topic levels, whose names match Field.
 type ValueProfile struct {
 	Field, Name, Unit, Positions string
 	Divide, Plus                 float64
@@ -59,7 +59,7 @@ var Profiles = sync.OnceValue(func() []Profile {
 	list := make([]Profile, len(files))
 	for i, file := range files {
 		if err := list[i].load(file); err != nil {
-			panic(fmt.Errorf("%s: %w", file, err)) // the file is part of the program
+			panic(fmt.Errorf("%s: %w", file, err)) // embedded files cannot be wrong at run time
 		}
 	}
 	slices.SortStableFunc(list, func(x, y Profile) int { return y.Priority - x.Priority })

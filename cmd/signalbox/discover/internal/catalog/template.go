@@ -16,7 +16,7 @@ import (
 // A mapping can reproduce a Home Assistant value_template that is linear in the raw number. Without its filters,
 // Jinja arithmetic parses as a Go expression.
 
-// rewriting is a step from Jinja to Go.
+// rewriting is one replacement in the translation from Jinja to Go.
 type rewriting struct {
 	from *regexp.Regexp
 	to   string
@@ -36,7 +36,7 @@ var (
 	usesInput       = vocab.Compile(`\bx\b`)
 )
 
-// shownField finds the field that a template shows. One in a condition counts only where there is no other.
+// shownField finds the field that a template outputs. A field in a condition counts only if there is no other.
 func shownField(text string) []string {
 	text = getField.ReplaceAllString(text, "[$1]")
 	if found := template.FindStringSubmatch(conditionClause.ReplaceAllString(text, " ")); found != nil {
@@ -45,7 +45,8 @@ func shownField(text string) []string {
 	return template.FindStringSubmatch(text)
 }
 
-// toGo names the raw number x, joins conditional branches with ||, and drops rounding and formatting.
+// toGo returns the replacements that turn a template into Go expressions. They name the raw number x, join conditional
+// branches with ||, and drop rounding and formatting.
 var toGo = sync.OnceValue(func() (out []rewriting) {
 	for _, step := range [][2]string{
 		{`\s+`, " "},
@@ -58,7 +59,7 @@ var toGo = sync.OnceValue(func() (out []rewriting) {
 		{`\| *multiply\b`, "*"},
 		{`\| *abs\b`, "* abs"},
 		{`\biif\([^,()]*,`, "iif("},
-		{`//`, "%"}, // it would begin a comment
+		{`//`, "%"}, // Go would take // for a comment
 		{`\bif\b[^{}]*?\belse\b|\bor\b`, "||"},
 		{`\bif\b[^{}]*?\}\}`, "}}"},
 	} {
@@ -75,8 +76,8 @@ const maxFormula = 2000
 // maxAssignments limits the set statements that are substituted.
 const maxAssignments = 8
 
-// parseScale reads a template. divide is 0 if the number is unchanged; whole is false if the template does more than
-// scale it.
+// parseScale derives a divisor and an offset from a template. divide is 0 if the number is unchanged. whole is false if
+// the template does more than scale the number.
 func parseScale(template string) (divide, plus float64, whole bool) {
 	for _, step := range toGo() {
 		template = step.from.ReplaceAllLiteralString(template, step.to)
@@ -127,7 +128,7 @@ func (l linear) or(o linear) linear {
 
 // Rounded removes floating-point noise by rounding to 12 significant digits.
 func Rounded(f float64) float64 {
-	f, _ = strconv.ParseFloat(strconv.FormatFloat(f, 'g', 12, 64), 64) // it is a number
+	f, _ = strconv.ParseFloat(strconv.FormatFloat(f, 'g', 12, 64), 64) // a formatted float always parses
 	return f
 }
 
@@ -180,7 +181,7 @@ func (l linear) with(op gotoken.Token, o linear) linear {
 	switch partly := l.partly || o.partly; {
 	case op == gotoken.LOR:
 		return l.or(o)
-	case l.times != 0 && o.times != 0: // they may be two fields
+	case l.times != 0 && o.times != 0: // the two operands may be different fields
 	case op == gotoken.ADD:
 		return linear{l.times + o.times, l.plus + o.plus, partly}
 	case op == gotoken.SUB:

@@ -19,7 +19,8 @@ func (a *drafter) unpack(t *model.Draft) {
 	if len(t.Columns) > vocab.MaxColumns-payload.MaxPositions ||
 		slices.ContainsFunc(t.Columns, func(c model.Column) bool {
 			return vocab.DecodedIn.MatchString(c.From) || c.Name == "temperature"
-		}) || vocab.DecodedIn.MatchString(t.Rows) { // the gateway already decodes them
+		}) || vocab.DecodedIn.MatchString(t.Rows) {
+		// The gateway decodes the frames itself, or there is no room for more columns.
 		return
 	}
 
@@ -41,7 +42,8 @@ func (a *drafter) unpack(t *model.Draft) {
 				"not match that format (e.g. %s). If other kinds of devices send these, their values are missing or "+
 				"wrong. In that case, give each kind its own mapping in edge.yaml, selected by a `where` filter",
 				t.Stream, c.Name, format.Product, prose.Clean(c.Stats.Times[at].Text, 24))
-		} else if format.Name != "ble" { // BLE frames identify their manufacturer
+		} else if format.Name != "ble" {
+			// A BLE frame identifies its manufacturer, so only other formats can match by coincidence.
 			a.Note(model.UndecodedBytes, t.Stream, "stream `%s`: the bytes of field `%s` match the format of %s, and "+
 				"are decoded into %s. The match may be a coincidence. If this is another kind of device, remove "+
 				"these columns from edge.yaml", t.Stream,
@@ -98,8 +100,9 @@ func frameOf(text, coding string, f *frames.Format) ([]frames.Value, error) {
 	return f.Read(frame)
 }
 
-// valuesIn decodes strings as frames, or returns nil. Bytes can fit a format by chance, so most frames must decode
-// completely, none may hold an impossible value, and one must hold several values.
+// valuesIn decodes strings as frames of one format, and returns a column per value, or nil if the format does not fit.
+// Bytes can fit a format by chance, so most frames must decode completely, none may hold an impossible value, and one
+// must hold several values.
 func valuesIn(texts []payload.TimedValue, coding string, f *frames.Format) (out []model.Column) {
 	unread := 0
 	most := 0

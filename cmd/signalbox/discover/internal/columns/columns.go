@@ -15,7 +15,7 @@ import (
 // Input is what the stage needs besides the groups.
 type Input struct {
 	Described map[string][]catalog.Description
-	Old       []decode.Mapping    // of the folder that is being extended
+	Old       []decode.Mapping    // existing mappings of the folder that is being extended
 	Taken     []string            // names of existing streams and tables
 	Pivots    map[string][]string // --pivot, by stream
 	Formats   map[string]string   // frame formats, by STREAM.COLUMN
@@ -93,7 +93,7 @@ func (a *drafter) markFallbacks(tables []*model.Draft) {
 	lenient := map[string]bool{}
 	for _, t := range slices.Backward(tables) {
 		firsts[model.TopicFilter(t.Levels)] = t.Format
-		// such a mapping may accept another format
+		// A mapping that shares its topic or has a filter may accept another format.
 		lenient[model.TopicFilter(t.Levels)] = lenient[model.TopicFilter(t.Levels)] || t.Shared || t.Where != ""
 	}
 

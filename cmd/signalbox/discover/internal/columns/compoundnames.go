@@ -29,7 +29,7 @@ func splitDevicesInNames(list []*model.Draft) (devices, others []*model.Draft) {
 
 	var names []string
 	for _, t := range list {
-		// names that several devices share are parts of those devices
+		// If several devices share a name, it refers to a part of those devices.
 		several := slices.ContainsFunc(t.Levels, func(l model.Level) bool { return l.Variable && len(l.Names) > 1 })
 		if several || t.IsSetting() || len(t.Sources) == 0 {
 			return nil, list
@@ -58,7 +58,8 @@ func splitDevicesInNames(list []*model.Draft) (devices, others []*model.Draft) {
 	}
 
 	kinds := map[string]string{}
-	for i, t := range list { // a measurement must have the same type on all devices
+	// A measurement must have the same type on all devices.
+	for i, t := range list {
 		if _, what := split(i); what != "" && t.Sources[0].Stats.Unknown < t.Sources[0].Stats.Count {
 			kind := t.Sources[0].Stats.ColumnType("")
 			kinds[what] = cmp.Or(kinds[what], kind)

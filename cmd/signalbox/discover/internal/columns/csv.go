@@ -8,8 +8,8 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// namePositional names the only value of a line or list, and the unit beside it: [time, 3.5, "L/min"]. It returns the
-// number of unnamed values.
+// namePositional names the only value of a line or list, and the unit beside it, as in [time, 3.5, "L/min"]. It returns
+// the number of unnamed values.
 func namePositional(t *model.Draft) int {
 	nameByWords(t)
 
@@ -40,7 +40,8 @@ func namePositional(t *model.Draft) int {
 		for _, s := range units {
 			s.Names = []string{"unit"}
 		}
-		for _, s := range texts { // humidity,53
+		// A word beside the value may name it, as in humidity,53.
+		for _, s := range texts {
 			switch names := s.Stats.Distinct; {
 			case len(names) == 1 && vocab.IsMeasured(names[0]):
 				rest[0].Names = names
@@ -56,7 +57,8 @@ func namePositional(t *model.Draft) int {
 
 	if sign := func(s *model.Candidate) bool {
 		return slices.Contains(s.Stats.Distinct, "+") || s.Stats.Mixed()
-	}; len(rest) != 1 || len(texts) > 2 || slices.ContainsFunc(texts, sign) { // 21.5;ok
+	}; len(rest) != 1 || len(texts) > 2 || slices.ContainsFunc(texts, sign) {
+		// This is more than one number with a few words beside it, as in 21.5;ok.
 		return len(rest) + len(texts)
 	}
 	return 1
@@ -77,7 +79,7 @@ func unnamed(s model.Candidate) bool {
 // longList is the position from which a list needs column names, even if its own name is not generic.
 const longList = "9"
 
-// nameByWords names the values of a line after the constant labels before them: b7,temp,21.5,bar,2.1.
+// nameByWords names the values of a line after the constant labels before them, as in b7,temp,21.5,bar,2.1.
 func nameByWords(t *model.Draft) {
 	var named []int
 	numbers := 0
@@ -102,7 +104,8 @@ func nameByWords(t *model.Draft) {
 		}
 	}
 
-	if numbers < 2 && (len(named) < 2 || !inPairs(t)) { // one word before a number may be the name of the device
+	// A single word before a number may be the name of the device.
+	if numbers < 2 && (len(named) < 2 || !inPairs(t)) {
 		return
 	}
 
@@ -113,7 +116,7 @@ func nameByWords(t *model.Draft) {
 	}
 }
 
-// inPairs reports lines that alternate constant labels and values: s|free|d|209|b|85.
+// inPairs reports lines in which constant labels and values alternate, as in s|free|d|209|b|85.
 func inPairs(t *model.Draft) bool {
 	for i := 0; i < len(t.Sources); i += 2 {
 		if v := t.Sources[i].Stats; len(v.Distinct) != 1 || v.Words != v.Count {

@@ -87,7 +87,8 @@ func deviceLevelRange(t *model.Draft, o *model.Draft) (from, to int) {
 	for _, s := range o.Samples {
 		names[strings.Split(s.Topic, "/")[at]] = true
 	}
-	for _, s := range t.Samples { // rule out parts and thresholds of o's devices
+	// Rule out topics that hold parts or thresholds of o's devices.
+	for _, s := range t.Samples {
 		parts := strings.Split(s.Topic, "/")[at : at+more+1]
 		if slices.ContainsFunc(parts, func(part string) bool { return names[part] }) ||
 			!vocab.SameStem(parts[more], strings.Split(o.Samples[0].Topic, "/")[at]) {
@@ -111,7 +112,7 @@ func namedByTopic(t *model.Draft) bool {
 	return t.Columns[0].InTopic && !slices.ContainsFunc(t.Columns, otherKey) && !slices.ContainsFunc(t.Levels, wildcard)
 }
 
-// payloadColumns are the columns that come from the message.
+// payloadColumns returns the columns that do not come from the topic.
 func payloadColumns(t *model.Draft) []model.Column {
 	return slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool { return c.InTopic })
 }

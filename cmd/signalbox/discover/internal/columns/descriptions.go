@@ -24,10 +24,11 @@ func (a *drafter) describedAs(t *model.Draft, path string) (e catalog.Descriptio
 	for _, s := range t.Samples[:min(len(t.Samples), payload.MaxDistinct)] {
 		list := a.Described[catalog.BirthOf(s.Topic)]
 		i := slices.IndexFunc(list, func(x catalog.Description) bool { return x.Path == path })
+		// Prefer the description of the value itself to those of values derived from it.
 		i = max(i, slices.IndexFunc(list, func(x catalog.Description) bool {
 			direct := x.Formula == "" && x.Plus == 0 && x.Divide >= 0
 			return x.Path == path && direct
-		})) // prefer the value itself to those derived from it
+		}))
 
 		switch {
 		case i < 0:
@@ -63,7 +64,8 @@ func (a *drafter) describedAs(t *model.Draft, path string) (e catalog.Descriptio
 		slices.ContainsFunc(a.Described[catalog.BirthOf(t.Samples[0].Topic)], func(x catalog.Description) bool {
 			return x.Path != path && x.Class == e.Class
 		})
-	if !twice { // a shared class is ambiguous: tx and rx are both a data_size
+	// The class names a value only if no other value has it: tx and rx are both a data_size.
+	if !twice {
 		e.Name = cmp.Or(e.Name, e.Class)
 	}
 	return e
@@ -110,9 +112,9 @@ func (a *drafter) deviceNames(t *model.Draft, at int) map[string]string {
 	return out
 }
 
-// shareNames gives a device the same name in all mappings, also in those of topics that nothing describes.
+// shareNames gives a device the same display name in all mappings, including those of topics without a description.
 func shareNames(list []*model.Draft) {
-	all := map[string]map[string]string{} // by the topic up to the level
+	all := map[string]map[string]string{} // display names by ID, indexed by the topic filter up to the ID's level
 	each := func(do func(c *model.Column, place string)) {
 		for _, t := range list {
 			for i, l := range t.Levels {
@@ -162,7 +164,8 @@ func (a *drafter) nameSources(t *model.Draft) {
 		}
 
 		if name := vocab.Snake(s.LeafName()); e.Divide == 1 &&
-			(vocab.PartNumber.MatchString(name) || vocab.IDWord.MatchString(name)) { // a key that people count from 1
+			(vocab.PartNumber.MatchString(name) || vocab.IDWord.MatchString(name)) {
+			// An offset on an ID only makes it count from 1 for display, so ignore it.
 			e.Divide = 0
 			e.Plus = 0
 		}
@@ -178,7 +181,8 @@ func (a *drafter) nameSources(t *model.Draft) {
 				prose.Clean(e.Unlike, 80))
 		}
 
-		// a distance becomes a level
+		// Use the described name if the field's own is meaningless. A negative divisor also changes the meaning: a
+		// distance becomes a fill level.
 		if last := len(s.Names) - 1; e.Name != "" && (!catalog.Wordy.MatchString(s.Names[last]) || e.Divide < 0) {
 			s.Names = append(slices.Clone(s.Names[:last]), e.Name)
 		}

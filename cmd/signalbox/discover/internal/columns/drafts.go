@@ -45,7 +45,7 @@ func (a *drafter) finish(list []*model.Draft) {
 	var own []model.Candidate
 	for i, s := range sources {
 		if first[i] == i {
-			// several topics share it, so drop the topic from its name
+			// If several topics share this key, leave the topic out of its name.
 			if slices.ContainsFunc(sources[i+1:], func(o model.Candidate) bool { return sameDeviceKey(&s, &o) }) {
 				s.Names = s.Names[len(s.Names)-1:]
 			}
@@ -118,7 +118,7 @@ func sameDeviceKey(s *model.Candidate, o *model.Candidate) bool {
 	return sameKey && shared && max(len(s.Stats.Distinct), len(o.Stats.Distinct)) > 1
 }
 
-// ownName is the field name of a source, prefixed with its parent's if it is generic, such as "unit".
+// ownName returns the field name of a source. A generic name, such as "unit", is prefixed with that of its parent.
 func ownName(s *model.Candidate) string {
 	last := len(s.Names) - 1
 	if name := vocab.Snake(s.Names[last]); last == 0 || !slices.Contains(vocab.GenericNames(), name) ||
@@ -140,14 +140,16 @@ func disjoint(t *model.Draft, o *model.Draft) bool {
 		return out
 	}
 
-	mine := map[string]bool{"": true} // without a name they are all the same
+	// Topics without a device name all count as the same device.
+	mine := map[string]bool{"": true}
 	for _, s := range t.Samples {
 		mine[device(t, s.Topic)] = true
 	}
 	return !slices.ContainsFunc(o.Samples, func(s payload.Sample) bool { return mine[device(o, s.Topic)] })
 }
 
-// addTopicColumns makes columns of the variable levels of the topic.
+// addTopicColumns adds a column for each variable level of the topic, and one for a device name that is only part of a
+// level.
 func (a *drafter) addTopicColumns(t *model.Draft) {
 	for i, l := range t.Levels {
 		if !l.Variable || l.Name == model.AnyLevel || l.Name == model.TimeColumn {
@@ -160,7 +162,7 @@ func (a *drafter) addTopicColumns(t *model.Draft) {
 		if l.Rest {
 			name = "rest"
 			key = len(l.Names) > 0
-			if key { // of a device's many values
+			if key { // it names one of a device's many values
 				name = "name"
 			}
 		}
@@ -169,7 +171,8 @@ func (a *drafter) addTopicColumns(t *model.Draft) {
 		for _, n := range l.Names {
 			v.Add(decode.Value{Kind: decode.Text, Text: n}, time.Time{})
 		}
-		if when := t.TimesAt(i); when.BeginsWithTime() { // differs in each message
+		// A level that begins with a timestamp differs in each message, so it is no key.
+		if when := t.TimesAt(i); when.BeginsWithTime() {
 			v = when
 			key = false
 		}
@@ -196,7 +199,8 @@ func (a *drafter) addTopicColumns(t *model.Draft) {
 	}
 }
 
-// aspectOf returns the qualifiers before the last name: battery/voltage is not grid/voltage, whoever sends them.
+// aspectOf returns the qualifiers before the last name. They keep battery/voltage apart from grid/voltage, even if
+// different devices send them.
 func aspectOf(names []string) (said string) {
 	for word := range strings.SplitSeq(vocab.Snake(strings.Join(names[:len(names)-1], "_")), "_") {
 		has := func(family map[string]bool) bool { return family[word] }

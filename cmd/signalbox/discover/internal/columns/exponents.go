@@ -13,12 +13,14 @@ import (
 // phaseValue matches SunSpec per-phase values and captures the letter of their scale factor: AphB, PhVphA, PPVphAB.
 var phaseValue = vocab.Compile(`^(?:Ph|PP)?([AV])ph[ABC]{1,2}$`)
 
-// isScaledBy reports whether the exponent field with the prefix of, which may be empty, applies to a field.
+// isScaledBy reports whether an exponent field applies to the field member. of is the prefix of the exponent's name,
+// and may be empty.
 func isScaledBy(member, of string) bool {
 	if m := phaseValue.FindStringSubmatch(member); m != nil {
 		return strings.EqualFold(m[1], of)
 	}
-	if len(of) < 2 { // current_a is not scaled by A_SF for its last letter
+	// A one-letter prefix must match the whole name: A_SF does not scale current_a.
+	if len(of) < 2 {
 		return vocab.Snake(member) == of || (of == "" && vocab.GenericValue.MatchString(member))
 	}
 	return strings.HasSuffix("_"+vocab.Snake(member), "_"+of)
@@ -26,8 +28,8 @@ func isScaledBy(member, of string) bool {
 
 const maxExponent = 9
 
-// findExponents links integers to the powers of ten in sibling fields. At least one must be negative, because a scale
-// of 1 or 10 is a factor.
+// findExponents links integer columns to the powers of ten in sibling fields. At least one exponent must be negative,
+// because a scale of 1 or 10 is a factor and not an exponent.
 func findExponents(t *model.Draft) {
 	own := func(c *model.Column) string { return vocab.Snake(c.From[strings.LastIndexByte(c.From, '.')+1:]) }
 	holder := func(c *model.Column) string { return c.From[:strings.LastIndexByte(c.From, '.')+1] }
@@ -39,7 +41,8 @@ func findExponents(t *model.Draft) {
 		return
 	}
 
-	slices.SortStableFunc(list, func(x, y model.Column) int { return len(own(&y)) - len(own(&x)) }) // voltage_dc before voltage
+	// Try longer names first, so that voltage_dc is matched before voltage.
+	slices.SortStableFunc(list, func(x, y model.Column) int { return len(own(&y)) - len(own(&x)) })
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		at := slices.IndexFunc(list, func(o model.Column) bool {
@@ -48,7 +51,8 @@ func findExponents(t *model.Draft) {
 		})
 		if scaled := func(o model.Column) bool {
 			return holder(&o) == holder(c) && strings.HasSuffix(own(&o), "_scaled_value")
-		}; slices.ContainsFunc(t.Columns, scaled) { // Zigbee: the exponent applies only to that field
+		}; slices.ContainsFunc(t.Columns, scaled) {
+			// In Zigbee, the exponent applies only to the field that ends in _scaled_value.
 			at = slices.IndexFunc(list, func(o model.Column) bool {
 				return holder(&o) == holder(c) && own(&o)+"d_value" == own(c)
 			})

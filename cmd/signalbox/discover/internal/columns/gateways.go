@@ -59,7 +59,7 @@ func splitByField(g *model.Group, key *payload.Field) []*model.Group {
 		names[s.Topic], with.Samples = name, append(with.Samples, s)
 	}
 
-	// the topic names the device, or it is the id of an event
+	// If no topic has several values of the field, the topic may name the device, or the field may be an event ID.
 	if !several && (len(names) > 1 || len(with.Samples) <= len(rest.Samples)) {
 		return nil
 	}
@@ -73,9 +73,10 @@ func splitByField(g *model.Group, key *payload.Field) []*model.Group {
 		measured := k.Stats.Count < k.Count || quantity
 		switch shared := named.Index[k.Key] != nil; {
 		case k.Stats.AreTimes():
-		case measured && (shared || !several): // a device that sends its name only in some messages
+		case measured && (shared || !several):
+			// This is a device that sends its name only in some messages.
 			return nil
-			// this field is the device; key identifies a card or a request
+			// This field names the device, so key identifies something else, such as a card or a request.
 		case shared && vocab.DeviceWord.MatchString(name) && !vocab.GatewayName.MatchString(name):
 			return nil
 		case shared:
@@ -88,7 +89,8 @@ func splitByField(g *model.Group, key *payload.Field) []*model.Group {
 		}
 	}
 
-	if !common { // else a device whose key gets another name would pass for the gateway
+	// Require no field in this case, or a device whose key is renamed would pass for the gateway.
+	if !common {
 		rest.Needs = ""
 	}
 	recognizable := own && (!common || rest.Needs != "")

@@ -16,7 +16,7 @@ import (
 	"signalbox/engine/sql"
 )
 
-// drafts finds the mappings for messages, in the order in which an agent needs them.
+// drafts builds the drafts for all groups, in the order in which an agent must try their mappings.
 func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 	var plain, whole []*model.Group
 	var out []*model.Draft
@@ -26,7 +26,8 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 			t := &model.Draft{Group: g}
 			addTopicTags(t)
 			addRecordKey(t)
-			for name := range Tags(t) { // it is not ours to choose
+			// Line protocol names its own streams, so reserve those names.
+			for name := range Tags(t) {
 				a.Used = append(a.Used, name)
 			}
 			out = append(out, t)
@@ -38,8 +39,10 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 	}
 
 	base := ""
-	for _, g := range whole { // first, so that they get the short stream names
-		if g.Keyless != "" { // directly follows the group it was split from
+	// Draft these groups before the single values, so that they get the short stream names.
+	for _, g := range whole {
+		// A keyless group directly follows the group that it was split from.
+		if g.Keyless != "" {
 			base = a.Unique(base + "_other")
 			a.Note(model.KeyUnproven, base, "some messages on topic `%s` lack the device ID (field `%s`) and have "+
 				"different fields from the other messages, so they are stored in a separate stream, `%s`. "+
@@ -51,7 +54,8 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 
 		names, said := a.Pivots[base]
 		g.InRows = said && len(names) == 0
-		if g.InRows { // its lists may get streams with other names now
+		// Without the pivot, the group's lists may get streams with other names.
+		if g.InRows {
 			delete(a.Pivots, base)
 		}
 
@@ -80,14 +84,14 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 	return out
 }
 
-// MaxStreams stays below the 256 streams that an agent certifies. Only a broker shared by unrelated applications has
-// more kinds of messages.
+// MaxStreams is the most streams that discover generates. It stays below the 256 streams that an agent certifies. Only
+// a broker shared by unrelated applications has more kinds of messages.
 const MaxStreams = 200
 
 // StreamBytes is an upper bound on the size in pipeline.sql of a stream without columns.
 const StreamBytes = 1000
 
-// SqlBytes is an upper bound on what a draft adds to pipeline.sql.
+// SqlBytes returns an upper bound on the bytes that a draft adds to pipeline.sql.
 func SqlBytes(t *model.Draft) int {
 	const columnBytes, nameUses = 200, 4
 	const meanBytes, meanNameUses = 150, 6 // in addition, for an averaged column
@@ -101,8 +105,8 @@ func SqlBytes(t *model.Draft) int {
 	return n
 }
 
-// limitStreams puts the messages of the rarest streams into one, as strings, when there are too many for an agent or
-// for one file.
+// limitStreams replaces the rarest streams with one that stores their messages as strings, if there are too many
+// streams for an agent or for one SQL file.
 func (a *drafter) limitStreams(list []*model.Draft) []*model.Draft {
 	messages := map[string]int{}
 	bytes := map[string]int{}
@@ -116,7 +120,7 @@ func (a *drafter) limitStreams(list []*model.Draft) []*model.Draft {
 	})
 
 	kept := 0
-	// reserve room for the catch-all stream
+	// Reserve room for the catch-all stream.
 	for room := sql.MaxQueryBytes - 2*StreamBytes; kept < len(names) && bytes[names[kept]]+StreamBytes < room; kept++ {
 		room -= bytes[names[kept]] + StreamBytes
 	}
@@ -152,7 +156,8 @@ func (a *drafter) limitStreams(list []*model.Draft) []*model.Draft {
 	return append(list, rest)
 }
 
-// rowsName names rows after their path from the measured quantity on, or else after its last meaningful field.
+// rowsName names rows after the part of their path that starts at the measured quantity, or else after the path's last
+// meaningful field.
 func rowsName(path []string) string {
 	if at := vocab.QuantityAt(path); at >= 0 {
 		return vocab.Snake(strings.Join(slices.DeleteFunc(slices.Clone(path[at:]), vocab.IsWrapper), "_"))
@@ -177,7 +182,7 @@ func draftRowsName(t *model.Draft, all []*model.Draft) string {
 	return vocab.Snake(strings.Join(slices.Concat(t.Parent.Suffix, t.Suffix), "_"))
 }
 
-// CompareTopics puts the narrower topic first.
+// CompareTopics orders two topic patterns so that the narrower one comes first.
 func CompareTopics(x, y []model.Level) int {
 	rank := func(l []model.Level) (open, variable int) {
 		for _, l := range l {

@@ -16,7 +16,8 @@ var (
 	showEscapes = strings.NewReplacer("\x00", " ", "\x01", ",", "\x02", "=")
 )
 
-// Tags collects the tags in lines by stream, and the columns that the mapping adds to them.
+// Tags returns the names of the tags in a line protocol draft, by stream. They include the columns that the mapping
+// adds.
 func Tags(t *model.Draft) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	for _, s := range t.Samples {

@@ -26,7 +26,8 @@ func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
 		}
 	}
 
-	if d := g.Profile; d != nil { // the profile's name, plus the last level that its pattern lacks
+	// Use the profile's name, plus the last fixed level that its pattern lacks.
+	if d := g.Profile; d != nil {
 		name := d.Name
 		known := strings.Split(d.Pattern, "/")
 		for i, l := range levels {
@@ -48,12 +49,15 @@ func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
 	isProperty := func(part string) bool {
 		return vocab.QuantityWord.MatchString(part) || vocab.GenericProperty.MatchString(part)
 	}
-	if at := vocab.QuantityAt(parts[:from+1]); at > 0 && vocab.Qualified(parts[at+1:from+1]) { // energy/day
+	if at := vocab.QuantityAt(parts[:from+1]); at > 0 && vocab.Qualified(parts[at+1:from+1]) {
+		// Keep the quantity before a qualifier, as in energy/day.
 		from = at
-	} else if at < from && from > 0 && isProperty(parts[from-1]) { // level/river
+	} else if at < from && from > 0 && isProperty(parts[from-1]) {
+		// Keep the property before its subject, as in level/river.
 		from--
 	}
-	if from > 1 && vocab.GenericProperty.MatchString(parts[from]) && vocab.SaysWhose(parts[from-1], parts[from]) { // ram/load
+	// Keep the owner of a generic property, as in ram/load.
+	if from > 1 && vocab.GenericProperty.MatchString(parts[from]) && vocab.SaysWhose(parts[from-1], parts[from]) {
 		from--
 	}
 

@@ -50,8 +50,8 @@ func hasUnambiguous(v *payload.Stats, mark string) bool {
 	})
 }
 
-// chooseDecimalMark decides what 1,234 means when no other value of the column shows it, going by the device's other
-// fields.
+// chooseDecimalMark decides what a value such as 1,234 means when no other value of the column shows it. It uses the
+// device's other fields as evidence.
 func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.Candidate) {
 	uses := func(decimal string) bool {
 		return slices.ContainsFunc(all, func(s model.Candidate) bool { return showsDecimalMark(s.Stats, decimal) })
@@ -60,7 +60,8 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 
 	quotedField := c.Type == "DOUBLE" && c.Stats.Numbers == 0 && c.From != "$"
 	if quotedField && !slices.ContainsFunc(c.Stats.Distinct, marked) && uses(",") {
-		c.Decimal = "," // 967 now, 1.204 later
+		// A value that is 967 now may be sent as 1.204 later.
+		c.Decimal = ","
 		return
 	}
 
@@ -132,14 +133,15 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 		}
 	} else if mark == "," && c.Stats.Magnitude() < maxWithFixedDecimals &&
 		!slices.ContainsFunc(c.Stats.Distinct, func(v string) bool { return !vocab.BehindComma.MatchString(v) }) {
-		c.Decimal = decode.LastMark // it always has its decimals, so 12.375 will not be thousands
+		// The device always sends decimals, so the point in a later 12.375 will not separate thousands.
+		c.Decimal = decode.LastMark
 	}
 }
 
-// hundreds matches numbers just too small for a thousands separator: 992 beside 1,001.
+// hundreds matches numbers that are just too small for a thousands separator, such as 992 beside 1,001.
 var hundreds = vocab.Compile(`^-?[1-9]\d\d([^\d.,]|$)`)
 
-// measureWithComma reports that a changing field has a decimal comma, and no string clearly has a decimal point.
+// measureWithComma reports whether a changing field has a decimal comma, and no string clearly has a decimal point.
 func measureWithComma(all []model.Candidate) bool {
 	comma := func(s model.Candidate) bool {
 		return s.Stats.Decimal == "," && len(s.Stats.Distinct) > 2 && hasUnambiguous(s.Stats, ",")
@@ -148,7 +150,8 @@ func measureWithComma(all []model.Candidate) bool {
 	return slices.ContainsFunc(all, comma) && !slices.ContainsFunc(all, point)
 }
 
-// mayHaveThousands reports a string such as 1.020 W in the smallest unit. 1.020 kW beside 993 W has none.
+// mayHaveThousands reports whether a string may contain a thousands separator. That requires the smallest unit: 1.020 W
+// may have one, but 1.020 kW beside 993 W does not.
 func mayHaveThousands(s *payload.Stats, text string) bool {
 	_, unit, _, _ := payload.ParseQuantity(text)
 	return thousands.MatchString(text) &&

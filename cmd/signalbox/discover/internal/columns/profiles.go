@@ -48,7 +48,8 @@ func applyProfile(t *model.Draft) {
 	}
 }
 
-// holderOf returns the field or topic level that holds a value, and its index if that is a list, else -1.
+// holderOf returns the name of the field or topic level that holds a value. place is the value's index if the holder is
+// a list, and otherwise -1.
 func holderOf(t *model.Draft, s *model.Candidate) (name string, place int) {
 	path := slices.Concat(strings.Split(t.Samples[0].Topic, "/"), t.Suffix, s.Names)
 	place = -1
@@ -84,7 +85,8 @@ func applyValueProfile(f catalog.ValueProfile, s *model.Candidate, place int) bo
 	if onlyDivides && slices.ContainsFunc(vocab.PlausibleRanges, func(m vocab.PlausibleRange) bool {
 		tooLarge := s.Stats.Min/f.Divide > implausibleFactor*m.Most
 		return tooLarge && m.Name.MatchString(vocab.Snake(cmp.Or(f.Name, s.LeafName())))
-	}) { // another model of the product uses another scale
+	}) {
+		// The values are implausible with this divisor, so this model of the product uses another scale.
 		return false
 	}
 

@@ -38,10 +38,12 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 
 	for _, g := range list {
 		key := model.TopicPattern(deviceLevels(g))
-		if len(g.Levels) == 1 && !g.Levels[0].Variable && inNames { // site.cellar.temperature
+		// The device is part of a name with only one level, as in site.cellar.temperature.
+		if len(g.Levels) == 1 && !g.Levels[0].Variable && inNames {
 			key = ""
 		}
-		if g.Profile != nil { // a product may publish on several branches
+		// A product may publish on several branches of the topic tree.
+		if g.Profile != nil {
 			key = g.Profile.Name
 			for _, l := range g.Levels[:g.DeviceDepth()] {
 				if l.Variable {
@@ -59,7 +61,7 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 		sets[key] = append(sets[key], g)
 	}
 
-	// the largest set gets the short stream name
+	// The largest set gets the short stream name.
 	slices.SortStableFunc(names, func(x, y string) int { return len(sets[y]) - len(sets[x]) })
 	for _, key := range names {
 		set := sets[key]
@@ -84,12 +86,12 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 			}
 			if g.Profile != nil && !g.Levels[n-1].Variable &&
 				model.CommonLevels(g.Levels, shortest.Levels) >= shortest.DeviceDepth() {
-				n = shortest.DeviceDepth() // site/grid/power beside site/homePower
+				n = shortest.DeviceDepth() // as for site/grid/power beside site/homePower
 			}
 			atProfileDepth := g.Profile != nil && n > 1 && n == g.DeviceDepth()
 			endsWithQuantity := atProfileDepth && !g.Levels[n-1].Variable && vocab.NamesQuantity(g.Levels[n-1].Text)
 			if endsWithQuantity && model.TopicPattern(g.Levels[:n]) != model.TopicPattern(levels) {
-				n-- // consumption/gas/delivered
+				n-- // keep the quantity in the name, as for consumption/gas/delivered
 			}
 
 			addProperty(t, g.Levels[n:], g.Levels[:n])
@@ -122,15 +124,15 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 	return out
 }
 
-// namesPartType reports a fixed level that tells what the next level identifies: zone 1 is not partition 1.
+// namesPartType reports whether the fixed level l says what the next level identifies: zone 1 is not partition 1.
 func namesPartType(l, next model.Level) bool {
 	ofChannels := next.Name == "channel" && vocab.Plural.MatchString(l.Text)
 	ofPlant := next.Variable && !l.Known && vocab.AnyPlantTerm.MatchString(l.Text)
 	return !l.Variable && (ofChannels || ofPlant)
 }
 
-// areManyValues reports topics that get columns despite their number, because they name different measurements. An
-// inverter has a hundred.
+// areManyValues reports topics that get a column each despite their number, because they name different measurements.
+// An inverter may have a hundred.
 func areManyValues(set []*model.Group) bool {
 	var names []string
 	for _, g := range set {
@@ -139,8 +141,8 @@ func areManyValues(set []*model.Group) bool {
 	return len(set) <= vocab.MaxColumns && vocab.QuantitiesIn(names) > 2 && !vocab.HaveDevices(names)
 }
 
-// deviceLevels is the part of a topic that names a device, without what is measured before it: temperature/{room} and
-// humidity/{room} are one.
+// deviceLevels returns the levels of a topic that name a device. It omits a quantity that comes before the device, so
+// temperature/{room} and humidity/{room} have the same result.
 func deviceLevels(g *model.Group) []model.Level {
 	levels := slices.Clone(g.Levels[:g.DeviceDepth()])
 	rest := g.Levels[len(levels):]
@@ -165,7 +167,8 @@ func isValueOrUnit(l model.Level) bool {
 	return vocab.NeutralLevel.MatchString(l.Text) || l.Text == "unit"
 }
 
-// addProperty adds the value of a topic and any other fields of its messages, named after the topic.
+// addProperty adds the value of a topic, and any other fields of its messages, as sources that are named after the
+// topic. device holds the levels that name the device, and rest those after them.
 func addProperty(t *model.Draft, rest, device []model.Level) {
 	var names []string
 	for _, l := range rest {
@@ -174,14 +177,14 @@ func addProperty(t *model.Draft, rest, device []model.Level) {
 
 	droppable := func(name string) bool { return t.Lone || (!vocab.StateWord.MatchString(name) && name != "raw") }
 	if last := len(names) - 1; last > 0 && vocab.NeutralLevel.MatchString(names[last]) && droppable(names[last]) {
-		// OUT/STATE beside OUT/STATUS
+		// After a vague level, the last level is the better name, as for OUT/STATE beside OUT/STATUS.
 		if vocab.VagueLevel.MatchString(names[last-1]) && !vocab.CoreQuantity.MatchString(names[last-1]) {
 			names[last-1] = names[last]
 		}
 		names = names[:last]
 	}
 
-	// sensor/temperature beside temperature
+	// Drop generic leading levels, but not before a quantity: sensor/temperature may exist beside temperature.
 	for len(names) > 1 && vocab.NeutralLevel.MatchString(names[0]) && !vocab.CoreQuantity.MatchString(names[1]) {
 		names = names[1:]
 	}
@@ -190,7 +193,7 @@ func addProperty(t *model.Draft, rest, device []model.Level) {
 	switch {
 	case len(names) == 0:
 		names = []string{"value"}
-	case len(names) == 1 && vocab.NeutralLevel.MatchString(names[0]): // temperature/{room}/state
+	case len(names) == 1 && vocab.NeutralLevel.MatchString(names[0]): // as in temperature/{room}/state
 		says = model.Level.NamesQuantity
 	default:
 		device = nil
@@ -203,12 +206,12 @@ func addProperty(t *model.Draft, rest, device []model.Level) {
 
 	isStatus := len(rest) > 0 && rest[len(rest)-1].Text == "status"
 	if isStatus && vocab.CoreQuantity.MatchString(names[len(names)-1]) && payload.FieldOf(t.Samples).Stats.Words > 0 {
-		names = append(names, "status") // of the sensor, beside its reading
+		names = append(names, "status") // the sensor's status, not its reading
 	}
 	addValues(t, names)
 }
 
-// withoutDevice strips the name of the topic's only device from a level: attic/sensor/attic_temperature.
+// withoutDevice strips the name of the topic's only device from a level, as in attic/sensor/attic_temperature.
 func withoutDevice(t *model.Draft, name string, device []model.Level) string {
 	for i, d := range device {
 		who := strings.Split(t.Samples[0].Topic, "/")[i] + "_"
@@ -226,7 +229,7 @@ func withoutDevice(t *model.Draft, name string, device []model.Level) string {
 	return name
 }
 
-// addValues makes sources of messages with one value.
+// addValues adds the sources of single-value messages: the value, and any fields that accompany it.
 func addValues(t *model.Draft, names []string) {
 	root := payload.FieldOf(t.Samples)
 	if root.Stats.Count > 0 {
@@ -245,14 +248,16 @@ func addValues(t *model.Draft, names []string) {
 			own = append(own, k.Key)
 		}
 
-		if len(k.Arrays) > 0 { // a list of its own
+		// If the field holds a list, read the fields of its first element.
+		if len(k.Arrays) > 0 {
 			for _, in := range payload.MergeFields(k.Key, k.Arrays, nil).Children {
 				flatten.Add(t,
 					model.Candidate{From: "$" + payload.PathStep(k.Key) + "[0]" + payload.PathStep(in.Key),
 						Names: append(slices.Clone(own), in.Key), Stats: &in.Stats})
 			}
 		}
-		for _, in := range k.Children { // metadata about the sender
+		// A nested object holds metadata about the sender.
+		for _, in := range k.Children {
 			flatten.Add(t,
 				model.Candidate{From: "$" + payload.PathStep(k.Key) + payload.PathStep(in.Key),
 					Names: []string{k.Key, in.Key}, Stats: &in.Stats})
@@ -279,7 +284,7 @@ func repeatsTopic(t *model.Draft, key string) bool {
 		})
 }
 
-// namedValues drafts name and value rows for topics that are too many for a column each.
+// namedValues drafts rows of a name and a value, for topics that are too many to get a column each.
 func (a *drafter) namedValues(set []*model.Group, levels []model.Level) (out []*model.Draft) {
 	stream := a.streamName(levels, set[0])
 	rest := model.Level{Variable: true, Rest: true, Name: "#"}
@@ -288,7 +293,7 @@ func (a *drafter) namedValues(set []*model.Group, levels []model.Level) (out []*
 	}
 	levels = append(slices.Clone(levels), rest)
 
-	forms := map[bool]*model.Draft{} // by whether the message is the value
+	forms := map[bool]*model.Draft{} // indexed by whether the payload is a bare value
 	for _, g := range set {
 		for _, s := range g.Samples {
 			bare := len(s.Docs) > 0 && s.Docs[0].Kind < decode.Array

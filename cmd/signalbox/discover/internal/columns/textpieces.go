@@ -18,18 +18,18 @@ import (
 // does each word that changes.
 
 const (
-	minPieces          = 3 // two, and the end of the string
-	maxOddStrings      = 2 // with another layout, such as a startup banner
-	maxLabelWithDigits = 5 // bytes; a longer word with digits is an ID
+	minPieces          = 3 // two pieces, and the end of the string
+	maxOddStrings      = 2 // strings with another layout, such as a startup banner
+	maxLabelWithDigits = 5 // in bytes; a longer word with digits is an ID
 	maxDeviceNumbers   = 3 // an integer with more variants may be a measurement
-	minTokenLength     = 8 // of an ID or encoded bytes
+	minTokenLength     = 8 // from this length, a word is an ID or encoded bytes
 	minIDDigits        = 10
 )
 
 // textLayout holds the strings of a field that share one layout.
 type textLayout struct {
 	texts []string
-	cut   [][]vocab.Piece // of each text
+	cut   [][]vocab.Piece // the pieces of each text
 }
 
 // textLayoutOf returns the common layout of the strings, or nil if they have none.
@@ -104,7 +104,7 @@ func (b *textLayout) unit(at int) bool {
 	})
 }
 
-// inName reports a number that is a part of the word before it: L1, PM2.5.
+// inName reports whether a piece is a number that belongs to the word before it, as in L1 or PM2.5.
 func (b *textLayout) inName(at int) bool {
 	p := b.cut[0][at]
 	attached := p.Number && p.Before == ""
@@ -146,7 +146,8 @@ func (b *textLayout) pattern(at int) string {
 		behind = behind + said(end) + signs(end+1)
 		end = end + 1
 	}
-	for ; end < last && !b.labelled(at); end++ { // match all positions, so that a missing value shifts no other
+	// Match all later positions, so that a missing value does not shift the others.
+	for ; end < last && !b.labelled(at); end++ {
 		behind += "*" + signs(end+1)
 	}
 	if end < last {
@@ -247,7 +248,7 @@ func mayHavePieces(s *model.Candidate) bool {
 	case len(s.Stats.Times) > 0 &&
 		s.Stats.Times[len(s.Stats.Times)-1].Received.Sub(s.Stats.Times[0].Received) < model.Briefly &&
 		!slices.ContainsFunc(s.Stats.Distinct, func(v string) bool { return !numberedName.MatchString(v) }):
-		return false // possibly the names of devices that have sent only once or twice
+		return false // these may be names of devices that have sent only once or twice
 	}
 	return !slices.ContainsFunc(s.Stats.Distinct, isIndivisible)
 }
@@ -279,7 +280,8 @@ func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
 		m.Text = b.cut[i][at].Text
 		kind := decode.Text
 		plainDigits := len(m.Text) < minIDDigits && !strings.HasPrefix(m.Text, "0") && !strings.Contains(m.Text, ",")
-		if b.cut[0][at].Number && plainDigits { // a number, whatever the column's name
+		// Plain digits are a number, whatever the column's name.
+		if b.cut[0][at].Number && plainDigits {
 			kind = decode.Word
 		}
 		v.Add(decode.Value{Kind: kind, Text: m.Text}, m.Received)
@@ -330,7 +332,8 @@ func (b *textLayout) sources(text model.Candidate) (out []model.Candidate) {
 		out, measures = append(out, s), measures || b.measured(at, text.Stats.Count) || timestamped
 	}
 
-	for n, i := range nameless { // the first keeps the field's name, unless it is one of several plain numbers
+	// The first unnamed piece keeps the field's name, unless it is one of several plain numbers.
+	for n, i := range nameless {
 		s := &out[i]
 		oneOfSeveral := len(nameless) > 1 && s.Unit == "" && out[nameless[1]].Stats.ColumnType("") == "DOUBLE"
 		if n > 0 || oneOfSeveral {
@@ -368,7 +371,7 @@ func telegramSources(text model.Candidate) (out []model.Candidate) {
 
 	for _, m := range registerLine.FindAllStringSubmatch(text.Stats.Richest(), vocab.MaxColumns) {
 		pattern := "* " + m[1] + map[bool]string{true: "(*)"}[m[3] != ""] + "({})*"
-		if strings.HasPrefix(text.Stats.Richest(), m[0]) { // without a heading
+		if strings.HasPrefix(text.Stats.Richest(), m[0]) { // the telegram has no header line
 			pattern = strings.TrimPrefix(pattern, "* ")
 		}
 		cutter, err := decode.NewCutter(pattern)

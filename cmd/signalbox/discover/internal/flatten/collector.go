@@ -17,7 +17,8 @@ type collector struct {
 	tables []*model.Draft
 }
 
-// object collects the fields of an object as candidate columns. around holds the enclosing objects, outermost first.
+// object collects the fields of an object as candidate columns of t, and adds drafts for the rows inside it. around
+// holds the enclosing objects, outermost first.
 func (c *collector) object(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
 	around = append(slices.Clone(around), f)
 
@@ -60,15 +61,18 @@ func (c *collector) object(t *model.Draft, f *payload.Field, path string, names 
 			setEverywhere(c.rows(t, oneOrSeveral(k), at, names, around, false), k.Count == len(f.Objects))
 		case t.Format.Packed == "xml" && isXMLListOfOne(f, k):
 			setEverywhere(c.rows(t, k, at, names, around, false), k.Count == len(f.Objects))
-		case !k.HasValues() && len(k.Objects) > 0 && commonField(k) != "": // sometimes a list, sometimes an object
+		case !k.HasValues() && len(k.Objects) > 0 && commonField(k) != "":
+			// The field is sometimes a list and sometimes an object.
 			c.object(t, k, at, names, around)
 			c.rows(t, payload.MergeFields(k.Key, k.Arrays, nil), at+"[?@."+commonField(k)+"]", names, around, false)
-		case groups > 0 && mixedTypes: // keep the JSON text, and the fields that have a path
+		case groups > 0 && mixedTypes:
+			// Keep the JSON text, and also those fields that have a path.
 			Add(t, model.Candidate{From: "json(" + at + ")", Names: names, Stats: &k.Stats, Owner: f, Text: true})
 			if len(k.Objects) > 0 {
 				c.object(t, k, at, names, around)
 			} else if item := payload.MergeFields(k.Key, k.Arrays, nil); len(k.Arrays) > k.Stats.Count &&
-				allObjects(item) && commonField(k) != "" { // some messages have an error instead of the list
+				allObjects(item) && commonField(k) != "" {
+				// Some messages have an error in place of the list.
 				c.rows(t, item, at+"[?@."+commonField(k)+"]", names, around, false)
 			}
 		case len(k.Objects) > 0:
@@ -84,11 +88,11 @@ func (c *collector) object(t *model.Draft, f *payload.Field, path string, names 
 	}
 }
 
-// allObjects reports a field that occurs, and always as an object.
+// allObjects reports whether a field occurs at all, and is always an object.
 func allObjects(f *payload.Field) bool { return f.Count > 0 && len(f.Objects) == f.Count }
 
-// isXMLListOfOne reports a single XML element with an ID or name, as in <Sensors><Sensor id="7">. XML does not mark a list
-// of one.
+// isXMLListOfOne reports whether k is the only XML element in f and has an ID or a name, as in <Sensors><Sensor
+// id="7">. XML does not mark a list of one element.
 func isXMLListOfOne(f *payload.Field, k *payload.Field) bool {
 	parent := vocab.Snake(f.Key)
 	child := vocab.Snake(k.Key)
@@ -121,8 +125,8 @@ func describesSibling(f *payload.Field, around []*payload.Field) bool {
 	})
 }
 
-// series collects parallel arrays such as {"t":[1,2,3],"temp":[5,6,7]}: one holds times or names, and all have the
-// same length. Each index is a row.
+// series collects parallel arrays such as {"t":[1,2,3],"temp":[5,6,7]}, and returns their fields. One array holds times
+// or names, and all have the same length. Each index becomes a row.
 func (c *collector) series(t *model.Draft, f *payload.Field, path string, around []*payload.Field) (list []*payload.Field) {
 	inRows := strings.HasPrefix(path, "@") && strings.HasPrefix(t.Rows, "$.") && !strings.ContainsAny(t.Rows, "*?")
 	inMessage := path[0] == '$' && !strings.Contains(path, "*") && t.Rows == ""
@@ -132,7 +136,8 @@ func (c *collector) series(t *model.Draft, f *payload.Field, path string, around
 
 	var times, names *payload.Field
 	having := len(f.Objects)
-	if !inRows && len(f.Children) > 0 { // a heartbeat on the same topic has no arrays
+	// Count only the messages with arrays, because a heartbeat on the same topic has none.
+	if !inRows && len(f.Children) > 0 {
 		having = len(slices.MaxFunc(f.Children, func(x, y *payload.Field) int {
 			return len(x.Arrays) - len(y.Arrays)
 		}).Arrays)
@@ -196,7 +201,7 @@ func holdsTimes(f, item *payload.Field) bool {
 // ppmpOffsets is the field of a PPMP series that holds each value's offset from the timestamp, in milliseconds.
 const ppmpOffsets = "$_time"
 
-// holdsUniqueNames reports arrays that name several things, each once.
+// holdsUniqueNames reports whether each array of f holds at least two names, all different, and no timestamps.
 func holdsUniqueNames(f *payload.Field) bool {
 	return !slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
 		seen := map[string]bool{}
@@ -230,7 +235,7 @@ func (c *collector) rows(parent *model.Draft, item *payload.Field, path string, 
 		elements := ""
 		if members := strings.HasSuffix(parent.Rows, ".*") ||
 			filtered.MatchString(parent.Rows); !members && (path[1:] == ".*" || strings.HasPrefix(path[1:], "[?")) {
-			elements = "[*]" // before a key it may be left out
+			elements = "[*]" // may be omitted before a key, but not before a wildcard or filter
 		}
 		path = parent.Rows + elements + path[1:]
 	}
@@ -246,11 +251,11 @@ func (c *collector) rows(parent *model.Draft, item *payload.Field, path string, 
 
 		name := "device"
 		if slices.ContainsFunc(t.Levels, func(l model.Level) bool { return l.Variable }) {
-			name = "part" // of the device that the topic names
+			name = "part" // a part of the device that the topic names
 		}
 		if last := len(names) - 1; last >= 0 && vocab.Plural.MatchString(names[last]) &&
 			!vocab.VagueLevel.MatchString(names[last]) {
-			name = vocab.Singular(names[last]) // zones hold a zone each
+			name = vocab.Singular(names[last]) // the fields of "zones" are each a zone
 		}
 		Add(t, model.Candidate{From: "key(@)", Names: []string{name}, Stats: device, Owner: item, Key: true})
 	}
@@ -271,12 +276,14 @@ func (c *collector) rows(parent *model.Draft, item *payload.Field, path string, 
 		}
 	}
 
-	several := func(o payload.Container) bool { // lists under the names
+	// The value under a name may itself be a list of several elements.
+	several := func(o payload.Container) bool {
 		return slices.ContainsFunc(o.Members, func(v decode.Value) bool {
 			return v.Kind == decode.Array && len(v.Members) > 1
 		})
 	}
-	if !named || slices.ContainsFunc(around[len(around)-1].Objects, several) { // for lists whose elements have no name
+	// List elements have no name, so their position is a candidate for the key.
+	if !named || slices.ContainsFunc(around[len(around)-1].Objects, several) {
 		Add(t, model.Candidate{From: "index(@)", Names: []string{"place"},
 			Stats: &payload.Stats{Count: 1, Numbers: 1, Integers: true}, Key: true})
 	}

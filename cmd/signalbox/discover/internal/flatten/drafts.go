@@ -23,7 +23,8 @@ func Drafts(g *model.Group, found *model.Report) []*model.Draft {
 	c := collector{Report: found, tables: []*model.Draft{t}}
 
 	switch {
-	case list: // a row per element; a message that is not an array is one row
+	case list:
+		// Each element becomes a row. A message that is not an array is one row.
 		item := payload.MergeFields("", root.Arrays, nil)
 		if len(root.Objects) == 0 && c.nameValueColumns(t, root, item, "$", nil) {
 			break
@@ -42,7 +43,8 @@ func Drafts(g *model.Group, found *model.Report) []*model.Draft {
 		Add(t, model.Candidate{From: "index(@)", Names: []string{"place"},
 			Stats: &payload.Stats{Count: 1, Numbers: 1, Integers: true}, Key: true})
 	case len(root.Objects) > 0:
-		if kind := wrapper(root, g); kind != nil { // the one key of a message is its kind
+		// The only key of a message may be its type.
+		if kind := wrapper(root, g); kind != nil {
 			v := &payload.Stats{}
 			for _, k := range root.Children {
 				v.Add(decode.Value{Kind: decode.Text, Text: k.Key}, k.Objects[0].Received)
@@ -114,7 +116,7 @@ func inherit(t *model.Draft) {
 
 		asValue := few && !(transient && s.Moves())
 		if asValue || (s.Key && len(out) < maxInheritedKeys) {
-			// nested rows inherit only identifiers
+			// Rows that are nested in these rows inherit only identifiers, so the other fields lose their owner.
 			s.From = from
 			s.Outer = true
 			if !s.Key && !vocab.IDWord.MatchString(vocab.Snake(s.LeafName())) {
@@ -137,7 +139,7 @@ func standsApart(t *model.Draft) bool {
 	return transient && slices.ContainsFunc(t.Parent.Sources, model.Candidate.Moves)
 }
 
-// onlyNames reports several rows that measure nothing themselves: who is in a room.
+// onlyNames reports a list of several rows that measure nothing themselves, such as the people in a room.
 func onlyNames(t *model.Draft) bool {
 	return t.Several && !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
 		ownValue := !s.Outer && !s.Key
@@ -145,8 +147,8 @@ func onlyNames(t *model.Draft) bool {
 	})
 }
 
-// anonymous reports several rows of numbers that have neither names nor times: the corners of an area, the lines of a
-// picture.
+// anonymous reports a list of several rows of numbers that have neither names nor times, such as the corners of an area
+// or the lines of a picture.
 func anonymous(t *model.Draft) bool {
 	return t.Several && t.Every == "" && !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
 		if s.Outer || s.From == "index(@)" {
@@ -160,7 +162,8 @@ func anonymous(t *model.Draft) bool {
 	})
 }
 
-// areNearbyDevices reports rows of devices in the message of one that has measurements of its own: the tags near a tracker.
+// areNearbyDevices reports rows of devices in the message of another device that has measurements of its own, such as
+// the tags near a tracker.
 func areNearbyDevices(t *model.Draft, parent *model.Draft) bool {
 	own := 0
 	for _, s := range parent.Sources {
@@ -174,7 +177,8 @@ func areNearbyDevices(t *model.Draft, parent *model.Draft) bool {
 	})
 }
 
-// sharesNames reports rows that measure the same as their parent: the modules of a station, and the station.
+// sharesNames reports rows that have a measurement of the same name as their parent, such as the modules of a weather
+// station and the station itself.
 func sharesNames(t *model.Draft, parent *model.Draft) bool {
 	own := func(s *model.Candidate) string { return s.Names[len(s.Names)-1] }
 	return slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {

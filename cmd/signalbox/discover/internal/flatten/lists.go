@@ -67,7 +67,7 @@ func endsWithTime(f *payload.Field) bool {
 	})
 }
 
-// nameByValues names each list position after the field with the closest value range.
+// nameByValues names each list position after the field of f that has the closest range of values.
 func nameByValues(f *payload.Field, places []model.Candidate) {
 	free := slices.Clone(f.Children)
 	for i := range places {
@@ -90,8 +90,8 @@ func nameByValues(f *payload.Field, places []model.Candidate) {
 	}
 }
 
-// rowsOf returns the path that selects the device fields, or "". Among other fields, it filters on a child that only
-// devices have.
+// rowsOf returns the path that selects the device fields in list, or "". If f has other fields too, the path filters on
+// a child that only the devices have.
 func rowsOf(path string, list []*payload.Field, f *payload.Field, all bool) string {
 	if all {
 		return path + ".*"
@@ -124,7 +124,7 @@ func commonField(f *payload.Field) string {
 	return ""
 }
 
-// array collects an array: a few numbers as columns, anything else as rows.
+// array collects an array. A few scalars become columns, and most other arrays become rows or stay JSON text.
 func (c *collector) array(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
 	item := payload.MergeFields(f.Key, f.Arrays, nil)
 	least, most := f.Lengths()
@@ -146,7 +146,8 @@ func (c *collector) array(t *model.Draft, f *payload.Field, path string, names [
 		Add(t, model.Candidate{From: "json(" + path + ")", Names: names, Stats: &f.Stats, Text: true})
 	case severalObjects && path != "@" && isOneObject(f):
 		c.object(t, item, path, names, around)
-	case nested && (isPolyline(t, item) || quoted): // no path reaches nested lists inside a string
+	case nested && (isPolyline(t, item) || quoted):
+		// No path reaches nested lists inside a string.
 		Add(t, model.Candidate{From: "json(" + path + ")", Names: names, Stats: &f.Stats, Text: true})
 	case scalars && positional:
 		if interval := intervalField(f, item, path, around); interval != nil {
@@ -173,7 +174,8 @@ func (c *collector) array(t *model.Draft, f *payload.Field, path string, names [
 			return
 		}
 
-		if quoted && len(item.Arrays) == 0 { // else the string would be the only row
+		// Without the wildcard, the string that holds the list would be the only row.
+		if quoted && len(item.Arrays) == 0 {
 			path += ".*"
 		}
 		rows := c.rows(t, item, path, names, around, false)
@@ -234,7 +236,8 @@ func intervalField(f, item *payload.Field, path string, around []*payload.Field)
 	for _, k := range parent.Children {
 		isInterval := vocab.IntervalName.MatchString(vocab.Snake(k.Key)) && k.Stats.ColumnType("") == "DOUBLE" &&
 			k.Stats.Max < maxInterval
-		if isInterval && !vocab.NamesQuantity(parent.Key) { // energy.period is an energy
+		// Below a quantity, such a field is no interval: energy.period is an energy.
+		if isInterval && !vocab.NamesQuantity(parent.Key) {
 			return k
 		}
 	}
@@ -282,7 +285,7 @@ func beginsWithTime(f *payload.Field) bool {
 	})
 }
 
-// beginsWithName reports lists that have a word before their number: ["Humidity","43","%"].
+// beginsWithName reports lists that have a word before their number, such as ["Humidity","43","%"].
 func beginsWithName(f *payload.Field) bool {
 	return !slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
 		return len(a.Members) < 2 || !vocab.BeginsWithWord.MatchString(a.Members[0].Text) ||
@@ -307,7 +310,7 @@ func hasOwnAxes(f *payload.Field) bool {
 
 var inDegrees = vocab.Compile(`(?i)4326|84`)
 
-// isPoint reports the coordinates of a point of GeoJSON (RFC 7946): the longitude comes first.
+// isPoint reports whether f holds the coordinates of a GeoJSON point (RFC 7946), in which the longitude comes first.
 func isPoint(f *payload.Field, around []*payload.Field) bool {
 	if _, most := f.Lengths(); f.Key != "coordinates" || most > 3 || len(around) == 0 {
 		return false
@@ -316,8 +319,8 @@ func isPoint(f *payload.Field, around []*payload.Field) bool {
 	return kind != nil && slices.Equal(kind.Stats.Distinct, []string{"Point"})
 }
 
-// heading finds a list of headings anywhere in a message, with n names each or, if its length varies, all in total.
-// It returns the path of the heading at a row's index, or "".
+// heading finds a list of headings anywhere in a message. The list must have n names in each message or, if its length
+// varies, `all` names over all messages. It returns the path of the heading at a row's index, or "".
 func heading(around []*payload.Field, n, all int) (from string, names *payload.Stats) {
 	var find func(f *payload.Field, path string)
 	find = func(f *payload.Field, path string) {
@@ -370,8 +373,8 @@ func tableHead(around []*payload.Field, n int) *payload.Stats {
 	return nil
 }
 
-// nameValueColumns makes columns of a list that names what one device measures:
-// [{"name":"oil_temp","value":61.5},{"name":"pressure","value":162}].
+// nameValueColumns adds a column for each name in a list of the measurements of one device, and reports whether the
+// array is such a list: [{"name":"oil_temp","value":61.5},{"name":"pressure","value":162}].
 func (c *collector) nameValueColumns(t *model.Draft, f, item *payload.Field, path string, names []string) bool {
 	what, value, common := nameValueFields(f, item)
 	if what == nil || t.InRows || len(what.Stats.Distinct)*(len(item.Children)-1) > 2*payload.MaxPositions {
@@ -380,7 +383,8 @@ func (c *collector) nameValueColumns(t *model.Draft, f, item *payload.Field, pat
 	if device, _ := vocab.CutNames(what.Stats.Distinct); device != "" {
 		return false
 	}
-	if _, most := f.Lengths(); most == 1 && item.Index[value].Stats.Words*2 > item.Count { // a state beside its bytes
+	// A single element with a word as its value is a state beside its raw bytes.
+	if _, most := f.Lengths(); most == 1 && item.Index[value].Stats.Words*2 > item.Count {
 		return false
 	}
 
@@ -411,8 +415,9 @@ func (c *collector) nameValueColumns(t *model.Draft, f, item *payload.Field, pat
 	return true
 }
 
-// nameValueFields finds the fields of list elements that hold the measurement name, the value, and what all elements
-// share, such as their time. what is nil if the names may be devices, repeat within a list, or have their own times.
+// nameValueFields finds three kinds of fields in list elements: what holds the measurement name, value is the key of
+// the value, and common are the keys whose values all elements share, such as their time. what is nil if the names may
+// be devices, repeat within a list, or have their own times.
 func nameValueFields(f *payload.Field, item *payload.Field) (what *payload.Field, value string, common []string) {
 	for _, k := range item.Children {
 		name := vocab.Snake(k.Key)
@@ -449,7 +454,7 @@ func nameValueFields(f *payload.Field, item *payload.Field) (what *payload.Field
 	return what, value, common
 }
 
-// sameInAllElements reports a field that all elements of a list have, and with the same value.
+// sameInAllElements reports whether all elements of each list have the field key, with the same value.
 func sameInAllElements(f *payload.Field, key string) bool {
 	return !slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
 		return slices.ContainsFunc(a.Members, func(v decode.Value) bool {
@@ -459,7 +464,7 @@ func sameInAllElements(f *payload.Field, key string) bool {
 	})
 }
 
-// FieldText is the text of a field.
+// FieldText returns the text of an object's field, or "" if the object lacks it.
 func FieldText(p payload.Container, key string) string {
 	for _, m := range p.Members {
 		if m.Key == key {
@@ -469,7 +474,7 @@ func FieldText(p payload.Container, key string) string {
 	return ""
 }
 
-// AddPositions makes a column of each element.
+// AddPositions adds a candidate column for each of the first n elements of an array.
 func AddPositions(t *model.Draft, f *payload.Field, path string, names []string, n int) {
 	for i := range min(n, vocab.MaxColumns) {
 		v := &payload.Stats{}
@@ -493,7 +498,8 @@ func AddPositions(t *model.Draft, f *payload.Field, path string, names []string,
 	}
 }
 
-// setEverywhere records whether every parent row has rows of t. holders is whether every object that holds them does.
+// setEverywhere records whether every parent row has rows of t. holders says whether every object that directly holds
+// the list has such rows.
 func setEverywhere(t *model.Draft, holders bool) {
 	t.Everywhere = holders
 	for i := len(t.Parent.Around) + 1; i < len(t.Around); i++ {

@@ -14,7 +14,8 @@ import (
 // Firmware may name an object after the sensor chip: {"AM2301":{"Temperature":21}} on one device, {"SI7021":{…}} on
 // another. The measurements are the same, and one threshold must apply to all.
 
-// mergeChips merges such objects into one set of columns, and returns them. Each topic must always use the same one.
+// mergeChips merges such objects into one set of columns, and returns their fields. It merges nothing if a topic uses
+// more than one of them.
 func (c *collector) mergeChips(t *model.Draft, f *payload.Field, path string) (list []*payload.Field) {
 	if path != "$" || t.Rows != "" {
 		return nil
@@ -97,7 +98,8 @@ func synonymsOf(f *payload.Field, k *payload.Field) (list []*payload.Field) {
 	return list
 }
 
-// maxSynonymGap is less than the difference between a room temperature in °F and in °C.
+// maxSynonymGap is the largest distance between the value ranges of two synonyms. It is less than the difference
+// between a room temperature in °F and in °C.
 const maxSynonymGap = 30
 
 // mergeSynonyms merges the synonyms of k into one column, and returns them.
