@@ -12,16 +12,16 @@ import (
 
 // Chooser decides the event time of drafts, and collects what is uncertain about it.
 type Chooser struct {
-	ZoneName   string // of this machine
+	ZoneName   string // this machine's time zone
 	Now        time.Time
 	Unreadable []string // paths of timestamps that cannot be parsed
 	model.Report
 
-	stream      string // that findings are reported for
-	assumedZone string // the same for all clocks whose zone is unknown
+	stream      string // the stream that findings are reported for
+	assumedZone string // used for all timestamps whose zone is unknown
 }
 
-// WithTime returns a copy of a draft that has its event time, and lacks the sources used for that.
+// WithTime returns a copy of a draft with its event time chosen. The copy lacks the sources that only hold that time.
 func (a *Chooser) WithTime(t *model.Draft) *model.Draft {
 	t, a.stream = t.Clone(), t.Stream
 	a.chooseTime(t)
@@ -32,8 +32,8 @@ func (a *Chooser) setting(key, value string) model.Setting {
 	return model.Setting{Stream: a.stream, Column: model.TimeColumn, Key: key, Value: value}
 }
 
-// CompleteTime fills in the format and the zone of a time setting, where the values need them.
-// CompleteTime finds the format and the zone of times, if they need any.
+// CompleteTime fills in the format and the zone of a time setting, if the values v need them. zone is the device's time
+// zone, or "" if it must be inferred.
 func (a *Chooser) CompleteTime(stream string, t decode.Time, v *payload.Stats, zone string) decode.Time {
 	a.stream = stream
 	s := (&timeField{path: t.From, key: model.TimeColumn, v: v, format: t.Format}).read()

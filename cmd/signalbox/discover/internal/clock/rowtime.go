@@ -42,7 +42,8 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 	for _, s := range t.Sources {
 		if mayHoldTime(&s) {
 			c := timeField{path: s.From, key: s.LeafName(), v: s.Stats, depth: depth(s)}
-			if t.Every != "" && vocab.FirstTime.MatchString(s.From) { // the start of a series is its time
+			// The start of a series counts as its timestamp.
+			if t.Every != "" && vocab.FirstTime.MatchString(s.From) {
 				c.key = "time"
 			}
 			list = append(list, c)
@@ -102,7 +103,8 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 	a.addFallbackTimes(t, list)
 	t.Time.Will = lastWillCondition(t)
 
-	if t.Format.Packed == "sparkplug" { // the timestamp is not a metric, even if the clock is wrong
+	// The Sparkplug timestamp is not a metric, even if the clock is wrong and it is not used.
+	if t.Format.Packed == "sparkplug" {
 		used = append(used, "@.time")
 	}
 	a.spaceSeries(t, used)
@@ -111,11 +113,12 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 	t.Sources = slices.DeleteFunc(t.Sources, func(s model.Candidate) bool {
 		last := s.Names[len(s.Names)-1]
 		nameless := strings.HasPrefix(s.From, "key(") || vocab.Digits.MatchString(last) || t.Format.Name == "csv"
-		// a field with another name may mean more than the time, and keeps its column
+		// A field with another name may mean more than the time, so it keeps its column.
 		onlyTime := vocab.TimeNames.MatchString(vocab.Snake(last)) || nameless || t.Time.Plus != ""
 		return onlyTime && slices.Contains(used, s.From) && len(t.Sources) > 1
 	})
-	t.Sources = slices.DeleteFunc(t.Sources, func(s model.Candidate) bool { // duplicates of the event time
+	// Drop the fields that duplicate the event time.
+	t.Sources = slices.DeleteFunc(t.Sources, func(s model.Candidate) bool {
 		removable := len(t.Sources) > 1 && !s.Text && vocab.TimeNames.MatchString(vocab.Snake(s.LeafName()))
 		return removable && slices.ContainsFunc(t.All, func(o model.Candidate) bool {
 			duplicate := slices.Contains(used, o.From) && o.Stats != s.Stats && slices.Equal(s.Stats.Times, o.Stats.Times)
@@ -125,10 +128,11 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 	})
 }
 
-// outerDepth is added to the depth of a timestamp outside the rows, so that their own wins whatever its name.
+// outerDepth is added to the depth of a timestamp outside the rows, so that the rows' own timestamp wins whatever its
+// name.
 const outerDepth = 100
 
-// parentHas reports whether every object that holds the rows also has a field of the parent. Elements of a list may
+// parentHas reports whether every object that holds the rows of t also has the parent's field s. Elements of a list may
 // differ in their fields.
 func parentHas(t *model.Draft, s model.Candidate) bool {
 	i := slices.Index(t.Around, s.Owner)
@@ -177,7 +181,7 @@ func senML(t *model.Draft) (based bool) {
 	return based
 }
 
-// A timestamp is that of the first value of a series if its age is about the span of the series.
+// A timestamp belongs to the first value of a series if its age is about the span of the series.
 const (
 	minSpanShare, maxSpanShare = 0.7, 1.3
 	seriesSlackNanos           = 2e9
@@ -187,7 +191,8 @@ const (
 // is so old that it must belong to the first.
 func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 	at := slices.IndexFunc(t.All, func(s model.Candidate) bool { return s.From == t.Every })
-	if at < 0 { // the interval is one of many fields around the list, and unrelated to it
+	// If the rows did not inherit the interval, it is one of many fields around the list, and unrelated to it.
+	if at < 0 {
 		t.Every = ""
 		return
 	}
@@ -220,7 +225,7 @@ func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 		switch {
 		case err != nil:
 			continue
-		// nothing is measured after it was sent
+		// The timestamp can belong to the first value only if the whole series was then measured before it was sent.
 		case age > span-seriesSlackNanos && (named || age > max(span*minSpanShare, seriesSlackNanos)):
 			t.Time.Every, t.TimeReason, taken, other = t.Every, "each message has a series of samples; "+
 				"the first gets this timestamp, and the others are spaced evenly after it",
@@ -350,7 +355,8 @@ func lacksZone(m payload.TimedValue) bool {
 	return decode.NoZone(err)
 }
 
-// withoutZone estimates from only the values that carry no zone. The others reveal nothing about the local clock.
+// withoutZone repeats the estimate with only the values that carry no zone, and returns it with those values. The
+// others reveal nothing about the local clock.
 func (c *timeField) withoutZone(all timeEstimate) (timeEstimate, *payload.Stats) {
 	v := *c.v
 	v.Times = slices.DeleteFunc(slices.Clone(v.Times), func(m payload.TimedValue) bool {
@@ -415,7 +421,8 @@ var WillWords = map[string]string{"online": "offline", "Online": "Offline", "ONL
 // written on connecting, so by its own timestamp "offline" would never be the latest state. Wills rarely arrive during
 // discovery, so an "online" message is evidence enough.
 func lastWillCondition(t *model.Draft) string {
-	measured := func(s model.Candidate) bool { // in each message: these are readings, which may come late
+	// Messages that all have a measurement are readings, which may arrive late, and not last wills.
+	measured := func(s model.Candidate) bool {
 		if s.Stats.Numbers != len(t.Samples) || s.Stats.AreTimes() {
 			return false
 		}

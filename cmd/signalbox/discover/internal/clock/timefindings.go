@@ -60,7 +60,8 @@ func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at
 		apart := (s.off - best.off).Abs()
 		earlier := s.off < best.off
 		said := fmt.Sprintf("`%s`, which differs from it by %s", prose.Clean(list[i].path, 80), prose.Gap(apart))
-		if s.local != best.local { // the zone offset between them is unknown
+		// The zone offset between the two is unknown, so ignore whole hours.
+		if s.local != best.local {
 			apart = (apart - apart.Round(time.Hour)).Abs()
 			earlier = true
 			said = fmt.Sprintf("`%s` (e.g. %s)", prose.Clean(list[i].path, 80), prose.Clean(list[i].v.First(), 40))
@@ -96,7 +97,9 @@ func (a *Chooser) reportDoubts(list []timeField, stamps []timeEstimate, at int) 
 	a.reportAlternatives(list, stamps, at)
 
 	best := stamps[at]
-	outer, around := false, false // a running clock is in an enclosing object; outside the list
+	// outer means that a less deeply nested field has a running clock. around means that a field outside the rows has
+	// one.
+	outer, around := false, false
 	for i, s := range stamps {
 		runs := s.isRunning() && !vocab.MeasuredTime.MatchString(list[at].key)
 		outer = outer || (runs && list[i].depth < list[at].depth)
@@ -113,7 +116,7 @@ func (a *Chooser) reportDoubts(list []timeField, stamps []timeEstimate, at int) 
 	late := best.ahead() < -payload.MaxAhead && best.off > -payload.MaxBehind
 
 	switch {
-	case c.path == "$": // on a topic of its own, which has another finding
+	case c.path == "$": // a timestamp on its own topic gets another finding
 	case around && c.repeatsWhenStale():
 		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, but it stays the same from "+
 			"one message to the next. If it is the time of the last change, a device with a steady value will seem "+
@@ -150,7 +153,7 @@ var withoutSeconds = vocab.Compile(`\d[T ,]+\d\d?:\d\d?$`)
 // advancesLikeClock reports a field that advances with each message and is not an uptime.
 func (c *timeField) advancesLikeClock() bool {
 	v, key := c.v, vocab.Snake(c.key)
-	numericDate := len(v.Times) > 0 && v.Words == 0 && v.Min > maxDayOfMonth // 50126
+	numericDate := len(v.Times) > 0 && v.Words == 0 && v.Min > maxDayOfMonth // such as 50126
 	if numericDate && vocab.DayName.MatchString(key) {
 		return true
 	}
@@ -199,7 +202,8 @@ func (a *Chooser) reportUnparsable(list []timeField) {
 	}
 }
 
-// preferredTime returns the candidate that the values favour over list[at], which won by name; else at.
+// preferredTime returns the index of a candidate that the values favour over list[at], which won by its name. It
+// returns at if there is none.
 func preferredTime(list []timeField, stamps []timeEstimate, at int) int {
 	best := at
 	taken := &list[at]
@@ -228,7 +232,8 @@ func sentLater(list []timeField, stamps []timeEstimate, at int) bool {
 	return false
 }
 
-// runsBeside reports a running clock outside a chosen timestamp that stalls, and so marks a past event.
+// runsBeside reports whether c is a running clock in an object around the chosen timestamp, while that one stalls and
+// so marks a past event. s is the estimate for c. taken is the chosen field, and have is its estimate.
 func (c *timeField) runsBeside(s *timeEstimate, taken *timeField, have *timeEstimate) bool {
 	stalls := have.spread > payload.OneMoment && taken.v.Repeats
 	pastEvent := stalls && !vocab.MeasuredTime.MatchString(taken.key) && !vocab.OwnPlace.MatchString(taken.path)
@@ -239,7 +244,8 @@ func (c *timeField) runsBeside(s *timeEstimate, taken *timeField, have *timeEsti
 // topLevelPath matches paths whose timestamp applies to the whole message or row.
 var topLevelPath = vocab.Compile(`(?i)^[$@](\.(data|payload|values|telemetry|measurements?|readings?))*\.\w+$`)
 
-// comesBefore reports a steady timestamp that precedes the chosen one, which is a send time or a gateway's time.
+// comesBefore reports whether c steadily precedes the chosen timestamp, and that one is a send time or a gateway's
+// time. The parameters are those of runsBeside.
 func (c *timeField) comesBefore(s *timeEstimate, taken *timeField, have *timeEstimate) bool {
 	key := vocab.Snake(c.key)
 	steadilyEarlier := s.steady && s.off < have.off && s.local == have.local
@@ -269,5 +275,5 @@ func (c *timeField) comesBefore(s *timeEstimate, taken *timeField, have *timeEst
 	return shortlyBefore && len(c.v.Distinct)*2 > len(c.v.Times) && hasDate
 }
 
-// SlowClock is the age of all readings from which the agent treats their clock as slow.
+// SlowClock is the age above which the agent treats a device's clock as slow, if all its readings are that old.
 const SlowClock = 30 * time.Second

@@ -17,7 +17,7 @@ import (
 	"signalbox/edge/decode"
 )
 
-// Base scores of a timestamp, by its distance from the time of receipt.
+// These are the base scores of a timestamp, by its distance from the time of receipt.
 const (
 	scoreNearReceipt = 3
 	scoreParsed      = 1   // late, or the time of receipt is unknown
@@ -37,7 +37,7 @@ const (
 	minZoneOffset, maxZoneOffset = -12 * time.Hour, 14 * time.Hour
 )
 
-// Plausible ranges of numeric timestamps with other epochs than 1970.
+// These are the plausible ranges of numeric timestamps whose epoch is not 1970.
 const (
 	minDays, maxDays           = 40000, 80000
 	minTicks, maxTicks         = 1e17, 1e18
@@ -84,7 +84,7 @@ type timeEstimate struct {
 	rivals []string      // formats that fit equally well
 }
 
-// ahead is the offset from the time of receipt, less any zone offset.
+// ahead returns the offset from the time of receipt, less any zone offset.
 func (s *timeEstimate) ahead() time.Duration {
 	if s.local {
 		return s.off - s.off.Round(15*time.Minute)
@@ -114,14 +114,15 @@ func (a *Chooser) estimate(c *timeField) timeEstimate {
 		s.score = min(s.score, scoreFar) // below a timestamp with a correct zone
 	}
 
-	if (s.time.Format == decode.InTicks || s.time.Format == decode.Since2000) && showsLocalTime() { // DateTime.Now
+	// Such counts may be in local time, as with DateTime.Now in .NET.
+	if (s.time.Format == decode.InTicks || s.time.Format == decode.Since2000) && showsLocalTime() {
 		s.local = true
 	}
 	return s
 }
 
-// eventTime chooses the event time, and falls back to the time of receipt. zone is that of the enclosing message's
-// timestamp, or "".
+// eventTime chooses the event time among the candidates, and falls back to the time of receipt. It also returns the
+// paths that it used, and the reason for the card. zone is that of the enclosing message's timestamp, or "".
 func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used []string, note string) {
 	best := timeEstimate{}
 	at := -1
@@ -142,13 +143,13 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 			completes := len(o.plus) == 1 && o.plus[0].path == c.path
 			return completes && !o.short && o.read().score > 0
 		}) {
-			continue // the time of day of a date
+			continue // c is the time of day that completes another candidate
 		}
 
 		c.rare = c.depth < outerDepth && c.v.Count*3 < most*2
 		s := a.estimate(c)
 		stamps[i] = s
-		if !s.local && s.off > payload.MaxAhead { // readings are not from the future
+		if !s.local && s.off > payload.MaxAhead { // readings cannot come from the future
 			ahead = s.off
 			early = c
 		} else if s.score > best.score {
@@ -191,7 +192,7 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 			"not a wrong clock, so they are used"
 	}
 
-	if len(best.rivals) > 0 { // as for 05/05
+	if len(best.rivals) > 0 { // as for 05/05, where either number may be the day
 		best.time.Format = a.chooseDateFormat(&best, list[at].v)
 	}
 
@@ -236,7 +237,8 @@ var (
 	dottedClock = vocab.Compile(`^[012]\d\.[0-5]\d\.[0-5]\d$`)
 )
 
-// dateTimePairs finds dates with a time of day beside them.
+// dateTimePairs returns the candidates that combine several fields: a date with a time of day beside it, or separate
+// fields for year, month and day.
 func dateTimePairs(list []timeField) (out []timeField) {
 	allMatch := func(c *timeField, form vocab.Pattern) bool {
 		return len(c.v.Times) > 0 && !strings.Contains(c.path, "\n") &&
@@ -273,7 +275,7 @@ func dateTimePairs(list []timeField) (out []timeField) {
 		}
 	}
 
-	// plus takes several paths, but no functions
+	// A mapping's time.plus takes several paths, but no functions.
 	list = slices.DeleteFunc(slices.Clone(list), func(c timeField) bool { return !strings.ContainsAny(c.path[:1], "$@") })
 	for i := range list {
 		for _, year := range []string{"yyyy", "yy"} {
@@ -354,7 +356,7 @@ func (c *timeField) read() (best timeEstimate) {
 		return best
 	}
 
-	// a field named after another event still qualifies if it advances with each message
+	// A field that is named after another event still qualifies if it advances with each message.
 	other := vocab.OtherEventTime.MatchString(key) || vocab.PreviousValue.MatchString(c.path)
 	sparse := len(c.v.Times) == 0 || c.v.Count-c.v.Nulls < (c.v.Count+1)/2
 	if (other && !c.mayAdvance()) || sparse {
@@ -386,7 +388,7 @@ func (c *timeField) read() (best timeEstimate) {
 	rarelyChanges := len(c.v.Distinct)*3 <= receipts
 	compoundName := !known && strings.Contains(key, "_")
 	if compoundName && rarelyChanges && vocab.NamesQuantity(model.FirstWord(key)) {
-		return best // the time of one infrequent value: gas_time
+		return best // the time of one infrequent value, such as gas_time
 	}
 	if c.isDisplay() {
 		return best
@@ -459,7 +461,7 @@ func (c *timeField) candidateFormats(named bool, dateless []string) []string {
 	return formats
 }
 
-// marksPastEvent reports whether an old timestamp records when something last happened: last_open_time.
+// marksPastEvent reports whether an old timestamp records when something last happened, as last_open_time does.
 func (c *timeField) marksPastEvent(s *timeEstimate, named bool, receipts int) bool {
 	key := vocab.Snake(c.key)
 	past := strings.Contains(key, "last") || s.off < -pastEventAge
@@ -507,13 +509,13 @@ func rankOfTime(key string) (rank int, known bool) {
 	return len(timeOrder) + 1, false
 }
 
-// Scores and adjustments that order the candidates.
+// These scores and adjustments order the candidates.
 const (
 	scoreSent        = 0.95 // below a late measurement time, above any other late time
-	scorePeriodEnd   = 0.9  // of a row: above the timestamp of its message
+	scorePeriodEnd   = 0.9  // end of a row's period: above the timestamp of its message
 	scoreLateUnusual = 0.8  // late, and without one of the usual names
 	scoreUnnamed     = 0.7  // below all recent fields that are named as times
-	scoreDateless    = 0.2  // at most
+	scoreDateless    = 0.2  // upper limit for a time with an incomplete date
 	scoreLastResort  = 0.01 // better than no timestamp
 
 	unnamedPenalty = 0.9
@@ -523,8 +525,8 @@ const (
 	outerFactor    = 0.28 // below the rows' own timestamp, unless that is old
 )
 
-// weigh scores a parsed field as the event time. named means that its name suggests a time, other that it suggests
-// another event.
+// weigh scores a parsed field as the event time. named means that its name suggests a time. other means that its name
+// suggests another event.
 func (c *timeField) weigh(s *timeEstimate, named, other bool) float64 {
 	key := vocab.Snake(c.key)
 	rank, known := rankOfTime(key)
@@ -572,7 +574,8 @@ func (c *timeField) weigh(s *timeEstimate, named, other bool) float64 {
 	nearButWeak := near && (score <= 0 || other)
 	lateOuter := late && named && c.depth >= outerDepth
 	if nearButWeak || (lateOuter && score <= 0) {
-		return scoreLastResort/float64(1+c.depth) - s.ahead().Abs().Seconds()/1e9 // a period's end beats its start
+		// The timestamp nearest to the receipt wins, so the end of a period beats its start.
+		return scoreLastResort/float64(1+c.depth) - s.ahead().Abs().Seconds()/1e9
 	}
 	return score
 }
@@ -584,7 +587,8 @@ func (c *timeField) datelessFormats() []string {
 			return true
 		}
 		s := c.try(format)
-		return !s.steady || (s.off-s.off.Round(30*time.Minute)).Abs() > payload.MaxAhead // from the clock of any zone
+		// Rounding to half an hour allows for a clock in any time zone.
+		return !s.steady || (s.off-s.off.Round(30*time.Minute)).Abs() > payload.MaxAhead
 	})
 }
 
@@ -634,7 +638,8 @@ func (c *timeField) try(format string) (s timeEstimate) {
 		unit = cmp.Or(unit, u)
 		switch off := time.Unix(0, ns).Sub(m.Received); {
 		case m.Received.IsZero():
-		case len(offs) > 0 && m.Received.Equal(c.v.Times[i-1].Received): // use the newest of a batch
+		case len(offs) > 0 && m.Received.Equal(c.v.Times[i-1].Received):
+			// A message with several values counts with its newest.
 			offs[len(offs)-1] = max(offs[len(offs)-1], off)
 		default:
 			offs = append(offs, off)
@@ -651,7 +656,7 @@ func (c *timeField) try(format string) (s timeEstimate) {
 		s.off = offs[len(offs)/2]
 		s.known = true
 		s.spread = offs[len(offs)-1] - offs[0]
-		// a time without a date wraps at midnight
+		// A time without a date wraps at midnight, so its offsets may also differ by 24 hours.
 		s.steady = good == len(c.v.Times) && (s.spread < nearReceipt || (s.spread-24*time.Hour).Abs() < nearReceipt)
 		switch {
 		case s.off.Abs() < nearReceipt || (s.local && s.off.Abs() < nearReceiptLocal):
@@ -678,7 +683,7 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 	switch {
 	case near && step == offset:
 		return here, "read in that zone, the timestamps match the time of receipt"
-		// ends of counting periods may arrive hours later, so their offset proves nothing
+		// The ends of counting periods may arrive hours later, so their offset proves nothing.
 	case !slices.ContainsFunc(v.Distinct, func(text string) bool { return !onTheHour.MatchString(text) }):
 	case near && step == 0:
 		return "UTC", "the timestamps match UTC; if the device uses daylight saving time, set time.zone in edge.yaml " +
@@ -697,7 +702,8 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 				"saving time, set time.zone in edge.yaml to a zone such as Europe/Berlin", hours)
 	}
 
-	if s.known && s.off <= 0 && s.off > -offset { // the local zone would make the readings older
+	// Assume UTC if the local zone would make the readings older.
+	if s.known && s.off <= 0 && s.off > -offset {
 		here = "UTC"
 	}
 	a.assumedZone = cmp.Or(a.assumedZone, here)
@@ -707,7 +713,7 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 		"if it is wrong, set time.zone in edge.yaml", example)
 }
 
-// fractionalZones are zones that are not whole hours from UTC, and do not change in summer.
+// fractionalZones holds the zones that are not a whole number of hours from UTC and have no daylight saving time.
 var fractionalZones = map[time.Duration]string{210 * time.Minute: "Asia/Tehran", 270 * time.Minute: "Asia/Kabul",
 	330 * time.Minute: "Asia/Kolkata", 345 * time.Minute: "Asia/Kathmandu", 390 * time.Minute: "Asia/Yangon"}
 
@@ -728,7 +734,7 @@ func LocalZone() string {
 	return name
 }
 
-// localOffset is the zone of this machine, and how far its clock is from UTC now.
+// localOffset returns this machine's time zone and its current offset from UTC.
 func (a *Chooser) localOffset() (string, time.Duration) {
 	zone, err := decode.Zone(a.ZoneName)
 	if err != nil {

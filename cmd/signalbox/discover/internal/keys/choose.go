@@ -25,7 +25,7 @@ const (
 func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 	e := s.Readings(batches)
 	keys := []int{}
-	settled := false // by a profile
+	settled := false // a profile has decided the key
 	ranks := rankColumns(s, e)
 	for i, c := range s.Columns {
 		structural := c.InTopic || c.KeyFixed || strings.HasPrefix(c.From, "key(")
@@ -43,7 +43,8 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 	}
 
 	if !settled {
-		if i := mostFilledDeviceColumn(s, e, ranks); len(keys) == 0 && i >= 0 { // before one that only some readings have
+		// Start with the device column that most readings have, so that it wins over one that only some have.
+		if i := mostFilledDeviceColumn(s, e, ranks); len(keys) == 0 && i >= 0 {
 			keys = append(keys, i)
 		}
 
@@ -57,7 +58,8 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 			}
 		}
 
-		if log != nil { // otherwise a removed key could not be reported
+		// Without a log, the removal of a key could not be reported.
+		if log != nil {
 			keys = withoutStates(s, e, ranks, keys)
 		}
 
@@ -111,7 +113,7 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 		c := &s.Columns[i]
 		needsPosition := !named || (traits.IsBareList(s) && haveDuplicates(e, keys))
 		isPosition := ranks[i] == model.RankPosition && s.Drafts[0].Rows != "$" && !traits.HasRowTimes(s.Drafts[0])
-		fallbackTag := len(keys) == 0 && c.Tag // without a key, all tags form it
+		fallbackTag := len(keys) == 0 && c.Tag // if there is no key, all tags form it
 		isSeriesTag := fallbackTag && (!c.Stats.AreUnits() || s.HasValue())
 		isFallback := (needsPosition && isPosition) || isSeriesTag
 		c.Key = slices.Contains(keys, i) || isFallback
@@ -208,7 +210,7 @@ func isTopicConstant(s *model.Stream, c *model.Column) bool {
 	}) && !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return !t.IsSingleValue() })
 }
 
-// elementName returns the column that names the elements of a list, even of a one-element list, or -1.
+// elementName returns the column that names the elements of a list, even if the list has only one, or -1.
 func elementName(s *model.Stream, ranks []model.Rank) int {
 	room := -1
 	for i, r := range ranks {
@@ -227,11 +229,12 @@ func elementName(s *model.Stream, ranks []model.Rank) int {
 	return room
 }
 
-// demoteCounts clears the rank of numbers named after devices if there are several: {"car":41,"truck":7}.
+// demoteCounts clears the rank of numeric columns that are named after devices, if there are several. They are counts,
+// as in {"car":41,"truck":7}.
 func demoteCounts(s *model.Stream, ranks []model.Rank) {
 	var counts []int
 	for i, c := range s.Columns {
-		found := c.Key && c.Type == "BIGINT" && !vocab.KindName.MatchString(c.Name) // in the previous round
+		found := c.Key && c.Type == "BIGINT" && !vocab.KindName.MatchString(c.Name) // chosen in the previous round
 		deviceNumber := ranks[i] == model.RankDevice && !c.InTopic && c.Type != "STRING"
 		namedAsID := vocab.IDWord.MatchString(c.Name) || strings.HasSuffix(c.Name, "id")
 		if deviceNumber && !found && !namedAsID {
@@ -268,7 +271,8 @@ func demoteMessageIDs(s *model.Stream, e *model.Readings, ranks []model.Rank) {
 
 // nameElements adds the keys that identify list elements. Position is the last resort, because order may change.
 func nameElements(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank) []int {
-	for i, c := range s.Columns { // grid_on and grid_off are not states if each list has both
+	// Words such as grid_on and grid_off are not states if each list has both.
+	for i, c := range s.Columns {
 		if ranks[i] != model.RankNone || c.Stats.Words != c.Stats.Count || !vocab.KindWord.MatchString(c.Name) {
 			continue
 		}
@@ -330,12 +334,13 @@ func ordinalColumn(s *model.Stream, e *model.Readings, place int) int {
 	return place
 }
 
-// isListIndex reports an id that only counts the elements of a list: 0, 1, 2.
+// isListIndex reports an ID that only numbers the elements of a list: 0, 1, 2.
 func isListIndex(c *model.Column) bool {
 	return traits.MayBeMessageID(c) && c.Stats.Min == 0 && int(c.Stats.Max) == len(c.Stats.Distinct)-1
 }
 
-// mayNameElements reports a string, or numbers that are the same in each list: others are readings.
+// mayNameElements reports whether column c may identify list elements. A string may, and so may numbers that are the
+// same in each list. Other numbers are readings.
 func mayNameElements(s *model.Stream, e *model.Readings, keys []int, c int, r model.Rank) bool {
 	switch col := &s.Columns[c]; {
 	case col.Type == "STRING", r == model.RankPosition, movesInLists(s, e, keys, c):
@@ -358,7 +363,8 @@ func mayNameElements(s *model.Stream, e *model.Readings, keys []int, c int, r mo
 func separatesDevices(s *model.Stream, e *model.Readings, c int, ranks []model.Rank, keys []int) bool {
 	col := &s.Columns[c]
 	r := ranks[c]
-	relay := vocab.RelayName.MatchString(vocab.Snake(col.Name)) && col.From != "@.server_id" // a device in Modbus
+	// In Modbus, server_id identifies a device and not a relay.
+	relay := vocab.RelayName.MatchString(vocab.Snake(col.Name)) && col.From != "@.server_id"
 	if len(keys) == 0 {
 		return r == model.RankDevice
 	}
@@ -366,7 +372,7 @@ func separatesDevices(s *model.Stream, e *model.Readings, c int, ranks []model.R
 	pairs, changed := e.Changes(c, keys)
 	again, _ := e.Changes(c, withKey(keys, c))
 	alternates := changed > 1 && changed*2 >= pairs && again > 0
-	if col.Tag && alternates && r != model.RankNone { // tags name a series
+	if col.Tag && alternates && r != model.RankNone { // line protocol tags identify a series
 		return true
 	}
 
@@ -375,7 +381,8 @@ func separatesDevices(s *model.Stream, e *model.Readings, c int, ranks []model.R
 		return changed > 0
 	case model.RankDevice:
 		return !relay && (changed > 0 || identifiesSender(s, c, keys))
-	case model.RankKind: // names the measurement in a generic value
+	case model.RankKind:
+		// Such a column names the measurement in a generic value.
 		alwaysChanges := changed == pairs && col.Type == "STRING"
 		return alwaysChanges && s.HasValue() && e.Sequence(keys, c).InTurn
 	case model.RankPart:
@@ -411,7 +418,8 @@ const sideBySideWeight = 4
 func resolveContradictions(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank, log *Guesses) []int {
 	var refused []int
 	last := model.RankAnyName
-	if log == nil { // a guess could not be reported
+	// Without a log, a guess could not be reported, so weakly named columns are not tried.
+	if log == nil {
 		last = model.RankKind
 	}
 
@@ -522,7 +530,7 @@ func alternatingColumn(s *model.Stream, e *model.Readings, keys []int, ranks []m
 	return -1
 }
 
-// keyPair finds two columns that resolve contradictions only together: a lift's number and its building.
+// keyPair finds two columns that resolve contradictions only together, such as a lift's number and its building.
 func keyPair(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank, last model.Rank) (best []int) {
 	if slices.ContainsFunc(keys, func(k int) bool { return !s.Columns[k].InTopic }) {
 		return nil
@@ -561,7 +569,7 @@ func LacksParentKey(t *model.Draft, streams []*model.Stream) bool {
 	})
 }
 
-// maxKeyColumns is the widest key that list elements get.
+// maxKeyColumns is the largest number of key columns that nameElements chooses.
 const maxKeyColumns = 8
 
 // withCounterKeys adds the vehicle, door and class to a passenger counter's key, unless it covers them already. More
@@ -619,11 +627,11 @@ func namesEventSource(s *model.Stream, e *model.Readings, keys []int, i int, r m
 	numberedActuator := vocab.ActuatorName.MatchString(c.Name) && c.Stats.Integers && c.Stats.Max > 1
 	polled := k.Quick*2 >= k.Changes || (k.InTurn && len(c.Stats.Distinct) > 2)
 	switch {
-	case numberedActuator && polled && len(s.Measurements()) > 1: // each valve of an irrigation system
+	case numberedActuator && polled && len(s.Measurements()) > 1: // such as the valves of an irrigation system
 		return true
-	case r == model.RankAnyName: // the sender
+	case r == model.RankAnyName: // such as the ID of the sender
 		return !e.Varies(keys) && strings.HasSuffix(c.Name, "id") && vocab.IsHardID(c.Stats.Distinct[0])
-	case r == model.RankPart: // line 2
+	case r == model.RankPart: // such as line 2
 		return c.Type != "STRING" || (!e.Varies(keys) && vocab.IDWord.MatchString(c.Name))
 	}
 	return r == model.RankKind && c.Type == "STRING" && s.HasValue() // the measurement name
@@ -642,7 +650,7 @@ func haveDuplicates(e *model.Readings, keys []int) bool {
 	return false
 }
 
-// stableInLists reports numbers that are the same in each list of a device, as names are.
+// stableInLists reports whether column c has the same values in each list of a device, as names do.
 func stableInLists(e *model.Readings, keys []int, c int) bool {
 	longest := map[int]int{}
 	lists := map[[2]int]int{}

@@ -16,15 +16,16 @@ import (
 // A single device may also be the first of many on its topic. Its ID is constant so far, but unless it is in the key,
 // the second device will overwrite the first.
 
-// How likely a constant column is to identify a device.
+// These constants say how likely a constant column is to identify a device.
 const (
 	notAnID    = iota
-	possibleID // room, trv: 00:1A:22:0D:E2:92. It could be a state, so it is reported as a guess
-	genericID  // id, which a message may have as well
-	deviceID   // imei
+	possibleID // such as room, or trv: 00:1A:22:0D:E2:92; it could be a state, so it is reported as a guess
+	genericID  // such as id, which a message may have as well
+	deviceID   // such as imei
 )
 
-// singleDeviceID returns the constant field most likely to identify the device, or notAnID if a key is as good.
+// singleDeviceID returns the constant field that most likely identifies the device, and its likelihood. It returns -1
+// and notAnID if there is none, or if one of keys is as good.
 func singleDeviceID(s *model.Stream, e *model.Readings, keys []int) (best, like int) {
 	if traits.KeyNamesDevices(s, e, keys) ||
 		slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return t.Profile != nil }) {
@@ -57,7 +58,8 @@ func containsField(c, field *model.Column) bool {
 
 func nameLikelihood(c *model.Column) int {
 	if own, ok := strings.CutSuffix(c.Name, "_2"); ok && vocab.Snake(vocab.LastPart(c.From)) == own &&
-		model.IsLongID(c.Stats.First()) { // a level of the topic has taken its name
+		model.IsLongID(c.Stats.First()) {
+		// The column has a suffix only because a topic level took its name, so rate the original name.
 		same := *c
 		same.Name = own
 		return nameLikelihood(&same)
@@ -95,8 +97,8 @@ func nameLikelihood(c *model.Column) int {
 	return possibleID
 }
 
-// mayBeModel reports a constant that contains a firmware version or has its own serial number field: device and
-// device_sn. The next device of that model may have the same value.
+// mayBeModel reports whether c is a constant that contains a firmware version, or has its own serial number in the
+// column beside, as device has in device_sn. The next device of that model may have the same value.
 func mayBeModel(c *model.Column, beside *model.Column) bool {
 	serial := slices.Contains([]string{"_sn", "_serial", "_serial_number"},
 		strings.TrimPrefix(vocab.Snake(beside.From), vocab.Snake(c.From))) && vocab.IsHardID(beside.Stats.First()) &&
@@ -119,7 +121,7 @@ func withSingleDeviceID(s *model.Stream, e *model.Readings, keys []int) []int {
 	return keys
 }
 
-// namesPoints reports short names in a list. The list of the next gateway may have the same.
+// namesPoints reports a column of short names in a list. The list of the next gateway may have the same names.
 func namesPoints(c *model.Column) bool {
 	return strings.Contains(c.From, "@") && !vocab.IsHardID(c.Stats.First())
 }
@@ -148,10 +150,10 @@ func keyOfSingleMessages(s *model.Stream, e *model.Readings, keys []int, log *Gu
 			if !confirmKey(s, e, c, keys, log) {
 				return keys
 			}
-		case !e.Brief && (perMessage || onlyKeysRecur): // a device would have sent again
+		case !e.Brief && (perMessage || onlyKeysRecur): // a device would have sent again by now
 			col.KeyRejected = true
 			return keys
-		case k.Slow && (k.Even || extraNumber): // at the interval of one device
+		case k.Slow && (k.Even || extraNumber): // the values change at the reporting interval of one device
 			col.KeyRejected = sure && col.Type == "STRING"
 			return keys
 		case likelySameDevice(s, e, k, keys, c, known):

@@ -15,7 +15,7 @@ import (
 const (
 	minIDDigits  = 6  // of a number that is clearly an ID
 	minRawLength = 8  // of a raw payload in hex
-	narrowRange  = 20 // a measurement varies by less than its maximum divided by this
+	narrowRange  = 20 // a measurement varies by less than 1/narrowRange of its maximum
 )
 
 // confirmKey decides whether a column supported only by the readings belongs to the key. Uncertain decisions are
@@ -33,7 +33,8 @@ func confirmKey(s *model.Stream, e *model.Readings, c int, keys []int, log *Gues
 
 	recurringString := name.Stats.Repeats && name.Type == "STRING"
 	if values := traits.ValueIndexes(s); len(values) > 0 && !slices.Contains(values, c) && recurringString {
-		if _, sure := traits.AreMeasurands(s, e, c, keys, values); sure { // neither devices nor states
+		// Measurement names belong to the key, although they are neither devices nor states.
+		if _, sure := traits.AreMeasurands(s, e, c, keys, values); sure {
 			return true
 		}
 	}
@@ -66,9 +67,9 @@ func likelyKey(s *model.Stream, e *model.Readings, c int, keys []int) bool {
 		return false
 	case e.Varies(levels) && vocab.StateName.MatchString(col.Name):
 		return false
-	case passerBy && len(levels) > 0 && len(s.Measurements()) == 0: // people at a gate
+	case passerBy && len(levels) > 0 && len(s.Measurements()) == 0: // such as people at a gate
 		return false
-	case freshUUID && k.Even && k.Pairs > minPairs: // at the interval of one device
+	case freshUUID && k.Even && k.Pairs > minPairs: // the UUIDs arrive at the reporting interval of one device
 		return false
 	case onlyChanges(s, e, k, c, keys), isKindOfUplink(s, e, keys, c):
 		return false
@@ -106,8 +107,8 @@ func behavesAsMeasurement(s *model.Stream, e *model.Readings, k model.Sequence, 
 	return e.Varies(keys) || (sparse && traits.Splits(s, e, keys, c))
 }
 
-// onlyChanges reports a non-ID column beside a certain device ID, whose values neither coexist nor take turns with
-// measurements of their own.
+// onlyChanges reports whether column c is merely a changing property of devices that keys already identify for certain.
+// It is no ID, and its values neither coexist nor take turns with measurements of their own.
 func onlyChanges(s *model.Stream, e *model.Readings, k model.Sequence, c int, keys []int) bool {
 	own := &s.Columns[c]
 	named := slices.ContainsFunc(keys, func(i int) bool {

@@ -51,7 +51,8 @@ func keyByInterval(s *model.Stream, e *model.Readings, keys []int, log *Guesses)
 	return keys
 }
 
-// keyByContinuity replaces transient keys with a lasting one: the bus, not the zones that it drives through.
+// keyByContinuity replaces transient keys with a lasting one, such as the bus instead of the zones that it drives
+// through.
 func keyByContinuity(s *model.Stream, e *model.Readings, keys []int, log *Guesses) []int {
 	topic := traits.InTopic(s, keys)
 	if len(topic) == len(keys) || s.MainValue() == nil {
@@ -125,8 +126,8 @@ func repeatsInBursts(e *model.Readings, c int, keys []int) bool {
 	return k.Quick == 0 && k.Changes+k.Stays < k.Pairs
 }
 
-// longerLivedKey returns a column that keeps its interval while key k changes permanently, or -1: the lorry rather
-// than its driver, the freezer rather than its address.
+// longerLivedKey returns a column whose values keep their reporting interval while key k changes permanently, or -1. It
+// prefers the lorry to its driver, and the freezer to its address.
 func longerLivedKey(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	key := &s.Columns[k]
 	rank := traits.RankByName(*key)
@@ -155,7 +156,8 @@ func longerLivedKey(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	return -1
 }
 
-// movesInLists reports numbers that occur once per list, at varying positions, and that the measurements follow.
+// movesInLists reports whether the numbers in column c occur once per list at varying positions, and the measurements
+// follow these numbers more closely than the positions.
 func movesInLists(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	const minMoves, minJumps = 3, 6
 	with := withKey(keys, c)

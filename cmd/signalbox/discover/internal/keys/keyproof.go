@@ -11,16 +11,17 @@ import (
 )
 
 const (
-	minAddressLength = 12 // a MAC address without separators
-	minTypeDigits    = 4  // of a numeric message type, as in NMEA 2000
-	maxPacketTypes   = 32 // of a radio protocol
+	minAddressLength = 12 // length of a MAC address without separators
+	minTypeDigits    = 4  // digits of a numeric message type, as in NMEA 2000
+	maxPacketTypes   = 32 // packet types of a radio protocol
 )
 
-// isGateway reports gateway names beside unique addresses or serial numbers. A device keeps its identity when another
-// gateway receives it.
+// isGateway reports whether key c names gateways, beside a key of unique addresses or serial numbers. A device keeps
+// its identity when another gateway receives it.
 func isGateway(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col, rest := &s.Columns[c], traits.Without(keys, c)
-	passesOn := func(name string) bool { // a card reader is itself the device
+	// A reader counts as a gateway only if the stream has temperatures. A card reader is itself the device.
+	passesOn := func(name string) bool {
 		return vocab.GatewayName.MatchString(name) ||
 			(vocab.ReaderName.MatchString(name) && slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool {
 				return traits.IsTemperature(s, c)
@@ -45,7 +46,7 @@ func isGateway(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 
 var longNumber = vocab.Compile(`\d{4}`)
 
-// isRoute reports a topic level with the current route of the vehicle that a later level names.
+// isRoute reports whether key c is a topic level with the current route of a vehicle that a later level names.
 func isRoute(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col, rest := &s.Columns[c], traits.Without(keys, c)
 	named := col.InTopic && (vocab.WorkTerm.MatchString(col.Name) || col.Name == "line")
@@ -54,8 +55,8 @@ func isRoute(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	return redundant && slices.ContainsFunc(traits.InTopic(s, rest), later)
 }
 
-// idOfNumbered returns the address inside numbered fields such as DS18B20-1, or -1. The numbers shift when a probe is
-// added or removed.
+// idOfNumbered returns the column with the address inside numbered fields such as DS18B20-1, or -1. It is a better key
+// than the field name k, because the numbers shift when a probe is added or removed.
 func idOfNumbered(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	names := e.Texts[k]
 	stem := func(name string) string { return strings.TrimRight(name, "0123456789_-") }
@@ -91,7 +92,8 @@ func isKindOfMessage(s *model.Stream, e *model.Readings, keys []int, key int) bo
 	})
 	namedAsKind := vocab.LastPart(c.Name) == "port" || traits.RankByName(*c) == model.RankKind
 	port := !c.InTopic && own > shared && namedAsKind
-	all := e.Varies(rest) && e.GroupCount(keys) == e.GroupCount(rest)*e.GroupCount([]int{key}) // each device has each
+	// all means that every device has every value of the key.
+	all := e.Varies(rest) && e.GroupCount(keys) == e.GroupCount(rest)*e.GroupCount([]int{key})
 	last := c.InTopic && key == slices.Max(traits.InTopic(s, keys)) && !slices.ContainsFunc(c.Stats.Distinct, vocab.IsPart)
 
 	if names < 2 {

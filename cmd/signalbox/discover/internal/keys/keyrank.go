@@ -36,7 +36,8 @@ func rankColumns(s *model.Stream, e *model.Readings) []model.Rank {
 			r = model.RankDevice
 		}
 		secondID := r == model.RankDevice && topicKey && vocab.SenderTerm.MatchString(c.Name)
-		if secondID && !(e.Returns(i) && strings.HasSuffix(c.From, ".id")) { // a message ID
+		// Beside a key in the topic, such an ID identifies the message unless its values recur.
+		if secondID && !(e.Returns(i) && strings.HasSuffix(c.From, ".id")) {
 			r = model.RankNone
 		}
 
@@ -60,7 +61,7 @@ func namesMachines(s *model.Stream, e *model.Readings, i int) bool {
 	return e.Returns(i) && s.MainValue() == nil && !vocab.ActuatorName.MatchString(c.Name)
 }
 
-// rankElementFields ranks the fields that are named after their list: doors: [{door: 1}, {door: 2}].
+// rankElementFields ranks the fields that are named after their list as devices, as in doors: [{door: 1}, {door: 2}].
 func rankElementFields(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank) {
 	for i, c := range s.Columns {
 		field, ok := strings.CutPrefix(c.From, "@.")
@@ -70,7 +71,7 @@ func rankElementFields(s *model.Stream, e *model.Readings, keys []int, ranks []m
 		}
 		ranks[i] = model.RankDevice
 		if haveDuplicates(e, withKey(keys, i)) && c.Stats.Max <= 1 && c.Stats.Words == 0 {
-			ranks[i] = model.RankNone // inputs: [{input: 0}, {input: 0}]
+			ranks[i] = model.RankNone // a state, as in inputs: [{input: 0}, {input: 0}]
 		}
 	}
 }
@@ -91,8 +92,8 @@ func rankInStream(s *model.Stream, e *model.Readings, i int) model.Rank {
 	return cmp.Or(rankOfElement(s, e, i), traits.RankBeside(s, i))
 }
 
-// isLaterValue reports a third or later CSV value that is not an ID: a log sentence, or a number that is constant so
-// far on devices with their own topics.
+// isLaterValue reports a CSV value in the third or a later position that is not an ID. It is a log sentence, or a
+// number that has been constant so far on devices with their own topics.
 func isLaterValue(s *model.Stream, e *model.Readings, i int) bool {
 	c := &s.Columns[i]
 	if !laterInLine.MatchString(c.From) {

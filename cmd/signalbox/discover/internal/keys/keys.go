@@ -17,9 +17,11 @@ type keyGuess struct {
 	reason         string
 }
 
-// Guesses holds the uncertain decisions, so that later rounds repeat them. Where it is nil, none are made.
+// Guesses holds the uncertain decisions, so that later rounds repeat them. Functions that get a nil *Guesses make no
+// uncertain decisions.
 type Guesses []keyGuess
 
+// decide reports whether column c belongs to the key. It repeats an earlier guess, or else makes and records a new one.
 func (l *Guesses) decide(s *model.Stream, e *model.Readings, c int, keys []int) bool {
 	for _, g := range *l {
 		if g.stream == s.Name && g.column == s.Columns[c].Name {

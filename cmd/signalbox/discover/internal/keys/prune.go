@@ -11,8 +11,8 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// pruneKeys removes keys that separate no devices, one at a time, so one of two equivalent levels stays. canReport
-// allows the removals that the user must be told about.
+// pruneKeys removes keys that separate no devices. It removes them one at a time, so that one of two equivalent levels
+// stays. canReport allows the removals that the user must be told about.
 func pruneKeys(s *model.Stream, e *model.Readings, keys []int, canReport bool) []int {
 	for _, i := range slices.Clone(keys) {
 		switch c, rest := &s.Columns[i], traits.Without(keys, i); {
@@ -128,8 +128,9 @@ func namesOnlyMeasurements(s *model.Stream, e *model.Readings, level int, keys [
 	}
 
 	type place struct{ device, column int }
-	seen, names := map[place][2]int{}, map[int]map[int]bool{} // name and value; devices by name
-	has := map[int]map[int]bool{}                             // names by column
+	// seen holds the first name and value of each device and column. names holds the devices that have each name.
+	seen, names := map[place][2]int{}, map[int]map[int]bool{}
+	has := map[int]map[int]bool{} // the names that occur with each column
 	for row, device := range e.GroupBy(rest) {
 		name := e.Codes[level][row]
 		if names[name] == nil {
@@ -197,5 +198,5 @@ func isAboutMessage(s *model.Stream, e *model.Readings, i, kind int) bool {
 	return technical || (traits.IsMetadata(c) && !vocab.Position.MatchString(c.Name))
 }
 
-// component matches the number of a Shelly component: temperature:0.
+// component matches the number of a Shelly component, as in temperature:0.
 var component = regexp.MustCompile(`:\d+$`)

@@ -12,8 +12,8 @@ import (
 
 // Several columns may group the readings identically so far. The key should be the one that will keep doing so.
 
-// stableKeyFor replaces a key that is a device type, or a number that may be a reading, with an ID that separates the
-// same rows: the next device may repeat the type or number. Other keys stay.
+// stableKeyFor returns the column to use in place of key k, or k itself. It replaces a device type, or a number that
+// may be a reading, with an ID that separates the same rows, because the next device may have the same type or number.
 func stableKeyFor(s *model.Stream, e *model.Readings, keys []int, k int, ranks []model.Rank) int {
 	c := &s.Columns[k]
 	likeType := strings.HasSuffix(c.Name, "type") || (c.Type != "STRING" && !traits.Identifies(c))
@@ -45,8 +45,8 @@ func stableKeyFor(s *model.Stream, e *model.Readings, keys []int, k int, ranks [
 	return k
 }
 
-// deviceIDFor returns the device's ID column, or -1, when key k identifies a related entity: the bus at a charger,
-// the mission of a robot.
+// deviceIDFor returns the device's ID column, or -1, when key k identifies a related entity, such as the bus at a
+// charger or the mission of a robot.
 func deviceIDFor(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	key := &s.Columns[k]
 	inner := strings.HasPrefix(key.From, "@.") && strings.Count(key.From, ".") > 1
@@ -62,7 +62,7 @@ func deviceIDFor(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	for i, c := range s.Columns {
 		elementID := strings.HasPrefix(c.From, "@.") && strings.Count(c.From, ".") == 1 &&
 			strings.HasSuffix(c.Name, "_id")
-		namedAfterList := strings.HasPrefix(key.From, "@.") && // bikes: [{bike_id, station_id}]
+		namedAfterList := strings.HasPrefix(key.From, "@.") && // as in bikes: [{bike_id, station_id}]
 			c.Name == vocab.Singular(vocab.Snake(vocab.LastPart(s.Drafts[0].Rows)))+"_id"
 		strongerID := namedAfterList && vocab.IsHardID(c.Stats.First()) && !vocab.IsHardID(key.Stats.First())
 		outer := inner && elementID

@@ -46,7 +46,7 @@ func isState(s *model.Stream, e *model.Readings, ranks []model.Rank, keys []int,
 	case k.Together:
 		return false
 	case binary && (k.Even || len(keys) > 0):
-		return true // off and on
+		return true // the values mean off and on
 	case k.Changes == k.Pairs && k.Returns == 0: // each value occurred once
 		return number && k.Pairs >= minPairs
 	case k.Even && !k.InTurn:
@@ -93,7 +93,8 @@ func devicesKnownWithout(s *model.Stream, e *model.Readings, rest []int, c int) 
 	visitor := vocab.Visitor.MatchString(s.Columns[c].Name)
 	machine := func(i int) bool { return vocab.MachineWord.MatchString(s.Columns[i].Name) }
 	switch {
-	case e.Varies(traits.InTopic(s, rest)), visitor && slices.ContainsFunc(rest, machine): // even a daily visitor
+	// A visitor is no key beside a machine, even if it returns every day.
+	case e.Varies(traits.InTopic(s, rest)), visitor && slices.ContainsFunc(rest, machine):
 		return true
 	case e.Varies(rest) && e.KeysRepeat(rest) && !e.KeysRepeat(withKey(rest, c)):
 		return visitor || (!e.Brief && !traits.HasDeviceOnlyName(&s.Columns[c]))
@@ -101,7 +102,8 @@ func devicesKnownWithout(s *model.Stream, e *model.Readings, rest []int, c int) 
 	return false
 }
 
-// isTransient reports an unproven key field where the devices are known without it: a card, a program phase.
+// isTransient reports whether c is an unproven key field, such as a card or a program phase, although the devices are
+// known without it.
 func isTransient(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	col, k := &s.Columns[c], e.Sequence(rest, c)
 	partNumber := strings.HasPrefix(col.From, "@.") && vocab.PartNumber.MatchString(col.Name)
@@ -117,11 +119,13 @@ func isTransient(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 		return false
 	case vocab.Visitor.MatchString(col.Name), !e.KeysRepeat(withKey(rest, c)) && traits.TopicsRepeat(s):
 		return true // nearly every message has a new value
-	case lingers && e.Varies(traits.InTopic(s, rest)) && traits.RankByName(*col) != model.RankPart: // a workpiece
+	case lingers && e.Varies(traits.InTopic(s, rest)) && traits.RankByName(*col) != model.RankPart:
+		// The value lasts for a while and never returns, as that of a workpiece does.
 		return true
 	case e.SideBySide(k, rest, c):
 		return false
-	case k.Returns > 2 && likeDevice && traits.ContradictionsResolved(e, s, rest, c) > 0: // sensors behind gateways
+	// The values are sensors behind gateways.
+	case k.Returns > 2 && likeDevice && traits.ContradictionsResolved(e, s, rest, c) > 0:
 		return false
 	}
 
@@ -149,7 +153,7 @@ func behavesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest [
 	known := e.Varies(rest)
 	shared := e.Shared(rest, c)
 	once := k.Changes == k.Pairs && k.Returns == 0
-	needless := traits.ContradictionsResolved(e, s, rest, c) == 0 // without it nothing contradicts
+	needless := traits.ContradictionsResolved(e, s, rest, c) == 0 // nothing contradicts without it
 	redundant := known && shared && needless
 	besideMeasurement := redundant && s.MainValue() != nil && !s.MainValue().Stats.Integers
 	idle := besideMeasurement && !e.SideBySide(k, rest, c)
@@ -168,17 +172,18 @@ func behavesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest [
 	case col.InTopic && isTransientLevel(s, e, k, rest, c):
 		return true
 	case col.InTopic:
+		// Numeric levels after c are its parts, so they do not count as devices.
 		before := slices.DeleteFunc(traits.InTopic(s, rest), func(i int) bool {
 			return i > c && !slices.ContainsFunc(s.Columns[i].Stats.Distinct, payload.NotNumber)
-		}) // later numeric levels are its parts
+		})
 		words := e.Varies(before) && shared && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID)
 		occasional := idle && k.Returns > 1 && !traits.Regular(s)
 		likeState := col.Stats.AreStates() || occasional
 		return words && likeState && !e.SideBySide(k, rest, c)
-	case known && k.Even && k.Pairs >= minPairs: // trips of a bus, cards at a charger
+	case known && k.Even && k.Pairs >= minPairs: // such as trips of a bus, or cards at a charger
 		mayBeDevices := k.InTurn || (newNames && !shared)
 		return idle || (unproven && !mayBeDevices)
-	case !known && lingers && !namedAsKey: // the workpieces of one machine
+	case !known && lingers && !namedAsKey: // such as the workpieces of one machine
 		return true
 	case oneInterval && needless && onOff:
 		return true
@@ -194,7 +199,7 @@ func behavesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest [
 		return true
 	}
 
-	sparseCount := !text && !inEveryRow(e, c) && k.Returns < 2 // omitted when zero
+	sparseCount := !text && !inEveryRow(e, c) && k.Returns < 2 // a count that is omitted when zero
 	likeValue := oneInterval || sparseCount
 	return k.Pairs >= minPairs && likeValue && unproven
 }
@@ -267,7 +272,8 @@ func describesEvent(s *model.Stream, e *model.Readings, rest []int, c int) bool 
 	if namedAsKey || traits.NamesNumber(s, c) || !slices.ContainsFunc(rest, sure) {
 		return false
 	}
-	if names := col.Stats.Distinct; vocab.SameStem(names[0], names[1]) && payload.NotNumber(names[0]) { // chiller1, chiller2
+	// Values such as chiller1 and chiller2 are devices.
+	if names := col.Stats.Distinct; vocab.SameStem(names[0], names[1]) && payload.NotNumber(names[0]) {
 		return false
 	}
 
@@ -304,7 +310,7 @@ func countsMessages(s *model.Stream, e *model.Readings, keys []int, c int) bool 
 	return large && freshIDs && rises(e, rest, c)
 }
 
-// rises reports numbers that never fall while the time of a row advances.
+// rises reports whether the numbers in column c grow with the time of the rows, within each device.
 func rises(e *model.Readings, keys []int, c int) bool {
 	last := map[int]int{}
 	number := func(row int) float64 {
@@ -322,7 +328,8 @@ func rises(e *model.Readings, keys []int, c int) bool {
 	return true
 }
 
-// ownsNumbers reports a topic level whose values each have their own numbering: sensor/2 is not motor/2.
+// ownsNumbers reports a topic level whose values each have their own numbering in the next level: sensor/2 is not
+// motor/2.
 func ownsNumbers(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col := &s.Columns[c]
 	words := col.InTopic && !col.Stats.AreStates() && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID)
