@@ -147,12 +147,14 @@ func writeLastWillRule(s *model.Stream, b *strings.Builder, taken map[string]int
 			continue
 		}
 
+		// Use coalesce, because the next reading may set the column to NULL.
 		alert, who, away := prose.Camel(vocab.Snake(s.Name))+"Offline", label(s),
-			"coalesce("+sql.QuoteName(c.Name)+" ILIKE 'offline', false)" // the next reading may empty it
+			"coalesce("+sql.QuoteName(c.Name)+" ILIKE 'offline', false)"
 		first = false
 		if isWill(*c) {
 			away = "NOT online"
-		} else if c.When != nil { // of one part
+		} else if c.When != nil {
+			// The column belongs to one part of the device.
 			alert = traits.AlertName(s, c, "Offline", taken)
 			who = who + ": " + vocab.Snake(c.Name)
 		}
@@ -186,7 +188,8 @@ func SaysFault(name string, v *payload.Stats) bool {
 
 func isMachineState(c *model.Column) bool {
 	if vocab.MayTellFault.MatchString(c.Name) {
-		return !slices.ContainsFunc(c.Stats.Distinct, FaultWord.MatchString) // a sensor may be set to the mode alarm
+		// A fault word that was already seen may be normal: a sensor may be set to the mode "alarm".
+		return !slices.ContainsFunc(c.Stats.Distinct, FaultWord.MatchString)
 	}
 	return (vocab.MachineState.MatchString(c.Name) || vocab.MachineState.MatchString(vocab.Snake(c.From))) &&
 		!vocab.AboutAlarm.MatchString(c.Name)
@@ -220,7 +223,7 @@ func writeFaultRules(s *model.Stream, b *strings.Builder, taken map[string]int) 
 	}
 }
 
-// disappears reports a column that a device has, and lacks in a later reading.
+// disappears reports whether a device has a value in column c, and lacks it in a later reading.
 func disappears(e *model.Readings, c int, by []int) bool {
 	had := map[int]bool{}
 	for row, device := range by {

@@ -80,7 +80,8 @@ func findNickname(s *model.Stream, e *model.Readings) string {
 		_, changed := e.Changes(i, keys)
 		switch novel := slices.ContainsFunc(e.Texts[i][1:], func(name string) bool { return !s.DeviceNames[name] }); {
 		case changed > 0 || !novel:
-		case own && (len(e.Texts[i]) > 2 || len(e.Having(i, e.GroupBy(keys[:1]))) == 1): // a shared name is the model
+		// A name that all devices share is their model.
+		case own && (len(e.Texts[i]) > 2 || len(e.Having(i, e.GroupBy(keys[:1]))) == 1):
 			return c.Name
 		case !own:
 			place = cmp.Or(place, c.Name)

@@ -10,7 +10,8 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// WithIntervals returns a copy of a stream that knows how often its devices report, and which values to watch.
+// WithIntervals returns a copy of a stream with the reporting interval of its devices, and with the values to watch
+// marked.
 func WithIntervals(s *model.Stream, e *model.Readings) *model.Stream {
 	s = s.Clone()
 	s.DeviceNames = keyValues(e, s.KeyIndexes())
@@ -36,7 +37,7 @@ func WithIntervals(s *model.Stream, e *model.Readings) *model.Stream {
 	return s
 }
 
-// WithEnds returns a copy of a stream that knows how its alarms and states end. Sentinels must be known by now.
+// WithEnds returns a copy of a stream that records how its alarms and states end. The sentinels must already be known.
 func WithEnds(s *model.Stream, e *model.Readings) *model.Stream {
 	s = s.Clone()
 	markUnusedProbePort(s, e)
@@ -45,7 +46,7 @@ func WithEnds(s *model.Stream, e *model.Readings) *model.Stream {
 	return s
 }
 
-// WithRestPeriods returns copies of all streams, with those marked that may be silent for long.
+// WithRestPeriods returns copies of all streams, and marks those that may be silent for a long time.
 func WithRestPeriods(all []*model.Stream) []*model.Stream {
 	out := make([]*model.Stream, len(all))
 	for i, s := range all {
@@ -88,8 +89,8 @@ func markEnds(s *model.Stream, e *model.Readings) {
 	}
 }
 
-// setValueTimeouts sets when each value counts as missing: after five intervals, or an hour if the interval is
-// unknown.
+// setValueTimeouts sets the time after which each value counts as missing. That is five intervals, or an hour if the
+// interval is unknown.
 func setValueTimeouts(s *model.Stream, e *model.Readings) {
 	keys := s.KeyIndexes()
 	for i := range s.Columns {

@@ -29,7 +29,7 @@ func writeChangeRules(s *model.Stream, b *strings.Builder) {
 		c := &s.Columns[i]
 		constantField := !c.InTopic && !c.AsJSON && len(c.Stats.Distinct) == 1
 		switch {
-		case slices.Contains(alarms, c), strings.HasSuffix(c.Name, "_on_error"): // a setting
+		case slices.Contains(alarms, c), strings.HasSuffix(c.Name, "_on_error"): // an _on_error field is a setting
 		case s.Sleeps && reachableField.MatchString(c.Name): // see writeUnreachableRule
 		case !c.Key && isEmptyErrorField(c) && s.MainValue() != nil:
 			states = append(states, c)
@@ -117,12 +117,14 @@ const idleStatesSQL = `'(?i)^(stand.?by|idle|(sleep|wait|start|defrost)(ing)?|ni
 
 // mayBecomeKey reports whether c would distinguish a second device on the same topic.
 func mayBecomeKey(s *model.Stream, c *model.Column) bool {
-	if vocab.PartNumber.MatchString(c.Name) { // a radio changes its channel
+	// A radio changes its channel, so a part number beside radio data is no key.
+	if vocab.PartNumber.MatchString(c.Name) {
 		return !traits.IsRadioChannel(s, c) && !slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 			return vocab.RadioWord.MatchString(o.Name)
 		})
 	}
-	if c.Name == "unit" && c.Type != "STRING" { // a Modbus unit ID or a unit code: neither may change
+	// This is a Modbus unit ID or a unit code, and neither may change.
+	if c.Name == "unit" && c.Type != "STRING" {
 		return true
 	}
 
@@ -198,7 +200,8 @@ func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, 
 	from := s.Name
 	expr := strings.Join(when, " OR ")
 	keep := "keep_firing_for: 1h"
-	if s.SendsChanges() && s.Pivoted() == nil { // a lasting fault is not sent again
+	// A lasting fault is not sent again, so the rule must read the latest values.
+	if s.SendsChanges() && s.Pivoted() == nil {
 		from = s.Name + model.NowTable
 		expr = "coalesce(" + expr + ", false)"
 		keep = ""

@@ -30,7 +30,8 @@ func sendsEvents(s *model.Stream, e *model.Readings) bool {
 	if model.IntervalOf(slices.Collect(maps.Values(gaps))...) > 0 {
 		return false
 	}
-	if traits.PassengerCounts(s) != nil && onlyCounts(s) { // among many doors, some are even by chance
+	// Check counters before the gaps, because among many doors some have even gaps by chance.
+	if traits.PassengerCounts(s) != nil && onlyCounts(s) {
 		return true
 	}
 
@@ -45,11 +46,12 @@ func sendsEvents(s *model.Stream, e *model.Readings) bool {
 	}
 
 	measures := s.Measurements()
-	// a freezer must not be missed for two days
+	// A varying temperature rules out events, because a silent freezer must not go unnoticed for two days.
 	if c := s.MainValue(); c != nil && traits.IsTemperature(s, c) && len(c.Stats.Distinct) > 2 {
 		return false
 	}
-	for i := range s.Columns { // two kinds of messages come in turn, or a string has the measurements
+	// Missing measurements suggest two kinds of messages that come in turn, and free text may hold measurements.
+	for i := range s.Columns {
 		c := &s.Columns[i]
 		freeText := c.From == "$" && c.Type == "STRING" && c.Stats.NeverRepeat()
 		if (slices.Contains(measures, c) && e.Filled(i) < len(e.Instants)) || freeText {

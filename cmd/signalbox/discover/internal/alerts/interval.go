@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	missedIntervals  = 5 // before an alert fires
-	minIrregularGaps = 5 // needed to call a stream irregular
+	missedIntervals  = 5 // intervals without a reading before an alert fires
+	minIrregularGaps = 5 // gaps needed to call a stream irregular
 )
 
 // measureGaps sets the longest gap between a device's messages, and whether the gaps are irregular. It measures per
@@ -35,11 +35,12 @@ func measureGaps(s *model.Stream, e *model.Readings) {
 		pauses = append(pauses, own)
 	}
 
-	s.LongestGap = min(s.LongestGap, s.Duration()) // whatever the clocks of devices say
+	// No gap is longer than the capture, whatever the devices' clocks say.
+	s.LongestGap = min(s.LongestGap, s.Duration())
 	s.Irregular = s.LongestGap > briefPause && areIrregular(pauses)
 }
 
-// briefPause is so far below the shortest wait of an alert that it need not be a regular interval.
+// briefPause is the longest gap whose regularity does not matter, because it is far below the shortest alert timeout.
 const briefPause = 15 * time.Second
 
 // areIrregular reports whether the gaps show no timer. With a timer the longest gap recurs despite extra messages,
@@ -69,7 +70,7 @@ func areIrregular(devices [][]time.Duration) bool {
 	return spread && !timed(all) && !slices.ContainsFunc(devices, timed)
 }
 
-// isBurst reports one message, or the few that a device sends at once when it wakes up.
+// isBurst reports whether the times belong to one message, or to the few that a device sends at once when it wakes up.
 func isBurst(times []time.Time) bool {
 	const few = 16
 	return len(times) < 2 ||
@@ -110,8 +111,8 @@ func timesOfMessages(e *model.Readings, keys []int) [][]time.Time {
 	return out
 }
 
-// mayPauseLonger reports whether the longest gap reflects only the busy devices: half had time for a second message
-// and sent none. Zigbee devices must each show an interval, since most send on change.
+// mayPauseLonger reports whether the longest gap reflects only the busy devices, because half of the devices had time
+// for a second message and sent none. Zigbee devices must each show an interval, since most send on change.
 func mayPauseLonger(s *model.Stream, e *model.Readings) bool {
 	keys := s.KeyIndexes()
 	times := timesOfMessages(e, keys)
@@ -158,5 +159,6 @@ func timeoutFor(pause time.Duration) time.Duration {
 	return LongSilence
 }
 
-// LongSilence suits a door sensor, which sends a heartbeat once a day at most.
+// LongSilence is the timeout for event-driven devices. It suits a door sensor, which sends a heartbeat once a day at
+// most.
 const LongSilence = 48 * time.Hour

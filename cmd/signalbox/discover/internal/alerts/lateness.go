@@ -11,7 +11,7 @@ import (
 )
 
 // A logger measures at one interval and sends at another, so even its newest reading may be too old for an alert. Its
-// rules go by the time at which a reading comes.
+// rules therefore allow for that delay.
 
 // Lateness returns the greatest age on arrival of a message's newest reading, or 0 if the stream is not from loggers.
 // received holds the arrival time of each batch.

@@ -10,8 +10,8 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// markWatched finds the values that get an alert when they stop: the main one of each kind of device, the other
-// probes beside a temperature, each of a few measurements, and the position of what moves.
+// markWatched marks the values that get an alert when they stop. These are the main value of each kind of device, the
+// other probes beside a temperature, all measurements if there are few, and the position of a moving device.
 func markWatched(s *model.Stream, e *model.Readings) {
 	by := e.GroupBy(s.KeyIndexes())
 	covered := map[int]bool{}
@@ -42,17 +42,18 @@ func markWatched(s *model.Stream, e *model.Readings) {
 	}
 
 	probes, _ := traits.AveragedColumns(s)
-	if len(s.Drafts) > model.MaxProperties { // so many topics may be those of several devices
+	// So many topics may belong to several devices.
+	if len(s.Drafts) > model.MaxProperties {
 		for _, c := range probes {
 			c.Watched = c.Watched || traits.ColumnRelevance(c) == traits.RelevanceVarying
 		}
 	}
-	probes = probes[:min(len(probes), model.MaxProperties)] // each costs a rule
+	probes = probes[:min(len(probes), model.MaxProperties)] // each one adds a rule
 
 	own := slices.DeleteFunc(s.Measurements(), func(c *model.Column) bool { return !c.IsMeasurement() })
 	few := len(own) <= maxMainCandidates(s) && len(s.Drafts) == 1 && main != nil
 	mainIsTemperature := main != nil && traits.IsTemperature(s, main)
-	mainInDoubt := few && (mainIsTemperature || main.Importance() < 0) // it may be incidental
+	mainInDoubt := few && (mainIsTemperature || main.Importance() < 0) // the main value may be incidental
 
 	for i := range s.Columns {
 		c := &s.Columns[i]
@@ -94,7 +95,7 @@ func mayBeMainValue(s *model.Stream, c *model.Column, changes bool) bool {
 	return changes || vocab.NamesQuantity(c.Name)
 }
 
-// maxKinds is how many kinds of devices in one stream get a main value.
+// maxKinds is the number of kinds of devices in one stream that get a main value.
 const maxKinds = 12
 
 // maxMainCandidates returns how many measurements a message may have for all to be watched. It is lower for machines,
@@ -109,7 +110,7 @@ func maxMainCandidates(s *model.Stream) int {
 	return 6
 }
 
-// gpsFixGrace is how long a vehicle may be in a tunnel, or look for satellites after a night.
+// gpsFixGrace is how long a vehicle may lack a position: in a tunnel, or while it looks for satellites after a night.
 const gpsFixGrace = 10 * time.Minute
 
 // markUnusedProbePort marks the main value as optional if a LoRa sensor with a second thermometer sent only sentinels

@@ -15,14 +15,14 @@ import (
 
 // Vehicles, counters, inverters and machines between jobs may be silent for a night or a weekend.
 
-// Temperatures below which a load counts as refrigerated.
+// These are the temperatures below which a load counts as refrigerated.
 const (
 	chilledCelsius    = 10
 	chilledFahrenheit = 50
 	frozenCelsius     = -10
 )
 
-// ParkedFor is how long a vehicle or a shop may rest: a weekend with a holiday.
+// ParkedFor is how long a vehicle or a shop may be silent. It covers a weekend with a holiday.
 const ParkedFor = 96 * time.Hour
 
 // drivingCondition returns the SQL condition that a vehicle is not parked. It returns "" if no column shows that, the
@@ -37,7 +37,8 @@ func drivingCondition(s *model.Stream, e *model.Readings) string {
 		return movingCondition(s)
 	}
 
-	const enough = 3 // readings after the engine was stopped
+	// This many readings with the ignition off show that the vehicle reports while parked.
+	const enough = 3
 	for _, rows := range e.RowsByDevice(s.KeyIndexes(), i) {
 		off := 0
 		for _, row := range rows {
@@ -112,8 +113,8 @@ func writeDrivingSilenceRule(s *model.Stream, b *strings.Builder, after time.Dur
 		"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: no reading for %s", label(s), prose.Duration(after)))+"}")
 }
 
-// withoutClasses returns the stream with only its device keys: a pram need not be counted every day, and a passed stop
-// leaves the list.
+// withoutClasses returns a copy of the stream without the keys that are not devices, for the silence alert. A class
+// such as prams need not be counted every day, and a stop leaves its list once it is passed.
 func withoutClasses(s *model.Stream) *model.Stream {
 	out := *s
 	out.Columns = slices.DeleteFunc(slices.Clone(s.Columns), func(c model.Column) bool {
@@ -123,7 +124,7 @@ func withoutClasses(s *model.Stream) *model.Stream {
 	return &out
 }
 
-// night is how long an inverter may sleep, also under snow or in the north.
+// night is how long an inverter may sleep. It allows for snow on the panels and for northern winters.
 const night = 24 * time.Hour
 
 // Under a solar topic, generic power fields also indicate an inverter.

@@ -26,13 +26,14 @@ func RulesYAML(group string, streams []*model.Stream) string {
 		"identify a device. Reference: docs/alerts.md, \"Rules\"\ngroups:\n  - name: " + prose.QuoteIf(group) +
 		"\n    rules:\n")
 
-	taken := map[string]int{} // names of alerts
+	taken := map[string]int{} // alert names in use
 	for _, s := range streams {
 		if s.UserSilence > 0 || (!s.HasBirths() && !s.Extends()) {
 			writeSilenceRules(withoutClasses(s), &b)
 		}
 
-		if s.HasBirths() { // and sends nothing while nothing changes
+		// A Sparkplug device sends nothing while nothing changes, so it gets an offline alert instead.
+		if s.HasBirths() {
 			writeOfflineRule(s, &b)
 			writeNullMetricRules(s, &b, taken)
 		} else if s.Extends() {
@@ -60,7 +61,7 @@ func byClause(s *model.Stream) string {
 	return "by: [" + prose.Join(keys, func(k string) string { return prose.QuoteIf(sql.QuoteName(k)) }) + "]"
 }
 
-// maxInRule is how many columns one rule looks at.
+// maxInRule is the largest number of columns that one rule tests.
 const maxInRule = 12
 
 // writeRule writes a rule. A disabled rule takes one line, so that removing one # enables it.
@@ -95,7 +96,7 @@ func writeMissingRules(s *model.Stream, b *strings.Builder, taken map[string]int
 func writeAddedMissingRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		// a current may come only during a defrost
+		// Only probes qualify, because a value such as a current may be sent only during a defrost.
 		probe := c.IsPivotValue || traits.IsTemperature(s, c) || vocab.OwnProbe.MatchString(c.Name)
 		measured := probe && c.IsMeasurement() && !c.IsSetting()
 		if s.SendsChanges() || !c.Periodic || !measured {
@@ -153,7 +154,8 @@ func writeMissingRule(s *model.Stream, b *strings.Builder, c *model.Column, aler
 
 	after := Silence(s)
 	periodic := hasInterval(s) && !s.Sleeps && !s.EventDriven
-	if s.Rests && s.UserSilence <= 0 { // this alert needs a device that sends
+	// This alert fires only while the device sends, so it needs no allowance for rest periods.
+	if s.Rests && s.UserSilence <= 0 {
 		after = time.Hour
 	} else if s.UserSilence > 0 && periodic {
 		after = min(after, timeoutFor(s.LongestGap))
@@ -203,7 +205,7 @@ func writeMissingRule(s *model.Stream, b *strings.Builder, c *model.Column, aler
 
 const stoppedStatesSQL = `'(?i)^(stand.?by|idle|off|stop(ped)?|available|finish(ed)?|done|completed?)$'`
 
-// programSteps are those of a machine that may measure nothing between its programs.
+// programSteps matches the steps of a machine that may measure nothing between its programs.
 const programSteps = `(wash|rins|spinn|bak|cook|brew|print)ing`
 
 var (

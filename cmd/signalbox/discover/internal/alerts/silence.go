@@ -25,7 +25,7 @@ func Silence(s *model.Stream) time.Duration {
 	return after
 }
 
-// SilenceAndWhy returns that timeout and its explanation.
+// SilenceAndWhy returns the timeout of Silence, and its explanation.
 func SilenceAndWhy(s *model.Stream) (time.Duration, string) {
 	switch after := timeoutFor(s.LongestGap); {
 	case s.UserSilence > 0:
@@ -41,14 +41,14 @@ func SilenceAndWhy(s *model.Stream) (time.Duration, string) {
 		return max(after, min(timeoutFor(4*s.LongestGap), OverAnHour)), UnknownInterval
 	case hasInterval(s):
 		return after, fmt.Sprintf("The longest gap between readings was %s.", prose.Gap(s.LongestGap))
-	case hasMixedDevices(s), traits.IsLoRa(s): // which send once an hour, or lose one of three
+	case hasMixedDevices(s), traits.IsLoRa(s): // such devices may send once an hour, or lose one message in three
 		return max(after, 2*time.Hour), UnknownInterval
 	default:
 		return max(after, OverAnHour), UnknownInterval
 	}
 }
 
-// OverAnHour leaves time for a device that sends once an hour.
+// OverAnHour is a timeout that leaves time for a device that sends once an hour.
 const OverAnHour = 70 * time.Minute
 
 const UnknownInterval = "This is a default, because no regular reporting interval was seen. Set it to a few times " +
@@ -118,7 +118,8 @@ var (
 	pendingListPath = vocab.Compile(`(?i)\.((node|edge|action)_?states|waypoints|(next|upcoming)_?stops|stop_?time_?updates?|departures|jobs|orders|tasks|queue)\W*$`)
 )
 
-// topicsMention reports whether every topic of a stream has a word after its first level and its device levels.
+// topicsMention reports whether every topic of a stream has a level that matches word, after its first level and its
+// device levels.
 func topicsMention(s *model.Stream, word vocab.Pattern) bool {
 	return len(s.Drafts) > 0 && !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		for i := len(t.Levels) - 1; i > 0 && (!t.Levels[i].Variable || i == len(t.Levels)-1); i-- {
@@ -290,7 +291,7 @@ func deviceFilter(s *model.Stream) string {
 	case len(keys) == 1 && s.Columns[s.KeyIndexes()[0]].InTopic && slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return model.TopicFilter(t.Levels) == "+/status"
 	}):
-		return sql.QuoteName(keys[0]) + " <> 'homeassistant'" // it announces its startup there
+		return sql.QuoteName(keys[0]) + " <> 'homeassistant'" // Home Assistant announces its startup there
 	case d != nil && d.ForeignDevices && s.MainValue() != nil:
 		var when []string
 		for _, c := range s.Columns {

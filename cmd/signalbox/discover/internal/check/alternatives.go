@@ -18,7 +18,7 @@ import (
 // Messages do not say that "cellar" is a device and "eday" is not. Every such guess is therefore listed with the
 // override that reverses it. Only IDs and unambiguous device columns are exempt.
 
-// Levels of confidence in a key column.
+// These are the levels of confidence in a key column.
 const (
 	keyIsGuess = iota
 	keyByName
@@ -33,13 +33,14 @@ const minNumericIDLength = 10
 func GuessedKeys(s *model.Stream, e *model.Readings) (out []model.Guess) {
 	keys := s.KeyIndexes()
 	order := slices.Clone(keys)
-	slices.Reverse(order) // most specific first: a site adds nothing to its devices
+	slices.Reverse(order) // most specific first, because a site adds nothing to its devices
 	slices.SortStableFunc(order, func(x, y int) int { return confidence(s, e, y) - confidence(s, e, x) })
 
 	for n, i := range order {
 		if c := &s.Columns[i]; isUncertainKey(s, e, keys, order[:n+1]) {
 			names := c.Stats.Distinct
-			if c.From == "key(@)" || len(s.Drafts) > 1 { // not every field is a row, and names differ by topic
+			// Take the names from the readings, because not every field becomes a row, and names differ by topic.
+			if c.From == "key(@)" || len(s.Drafts) > 1 {
 				names = e.Texts[i][1:]
 			}
 			out = append(out, rowPerNameGuess(s, c, names, hasConcurrentValues(s, e, i)))
@@ -141,7 +142,8 @@ func isKeyCandidate(s *model.Stream, e *model.Readings, keys []int, i int) bool 
 		return true
 	case r == model.RankNone && s.Drafts[0].Rows == "":
 		return false
-	case r == model.RankDevice, r == model.RankPart && !strings.Contains(c.Name, "chan"): // a radio changes its channel
+	// A channel is excluded, because a radio changes it.
+	case r == model.RankDevice, r == model.RankPart && !strings.Contains(c.Name, "chan"):
 		return e.Sequence(keys, i).Changes > 0 && (c.Stats.Repeats || e.Sequence(keys, i).Together)
 	}
 
@@ -221,7 +223,8 @@ func isDeviceField(s *model.Stream, c *model.Column) bool {
 	return named && (c.Type == "STRING" || traits.Identifies(c))
 }
 
-// areNumberedDevices accepts freezer1 and freezer2, but not zone1.
+// areNumberedDevices reports names that differ only in a number and are not places: freezer1 and freezer2, but not
+// zone1.
 func areNumberedDevices(names []string) bool {
 	unrelated := func(n string) bool { return !vocab.SameStem(n, names[0]) || !payload.NotNumber(n) }
 	return !vocab.PlaceWord.MatchString(vocab.Snake(strings.TrimRight(names[0], "0123456789_-"))) &&
@@ -298,10 +301,11 @@ func rowPerNameGuess(s *model.Stream, c *model.Column, names []string, sideBySid
 	return g
 }
 
-// maxGuessNames is how many names the condition of a guess shows.
+// maxGuessNames is the number of names that the condition of a guess shows.
 const maxGuessNames = 3
 
-// inTopic says that the names at a topic level are one thing, or several things.
+// inTopic returns a phrase saying what the names at a topic level are. It uses one for a single name, and several for
+// more.
 func inTopic(names []string, one, several string) string {
 	if len(names) == 1 {
 		return prose.Name(names[0]) + " in the topic is " + one

@@ -14,7 +14,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// Heuristics for a float32 that is split over two 16-bit registers.
+// These thresholds recognize a float32 that is split over two 16-bit registers.
 const (
 	minPlausibleFloat = 0.01
 	maxPlausibleFloat = 1e8

@@ -33,7 +33,7 @@ type Input struct {
 	UserKey    bool     // the user chose the key
 }
 
-// Check is one kind of finding. Earlier stages report under the same names what only they can see.
+// Check is one kind of finding. Earlier stages use the same names to report problems that only they can see.
 type Check struct {
 	Name      model.CheckName
 	Doc       string
@@ -103,7 +103,7 @@ func BySeverity(x, y model.Finding) int {
 	return index(x) - index(y)
 }
 
-// every combines detectors that need only the readings.
+// every combines detectors that need only the stream and its readings.
 func every(list ...func(*model.Stream, *model.Readings) []model.Finding) detector {
 	return func(in *Input) (out []model.Finding, _ error) {
 		for _, detect := range list {
@@ -158,7 +158,7 @@ func unprovenKey(in *Input) ([]model.Finding, error) {
 	return keyFinding(s, unprovenColumns(s, e, key), disjointFields(s, e, key), transientElements(s, e, key)), nil
 }
 
-// keyFinding reports the first of some objections to the key that is not empty.
+// keyFinding returns a finding for the first objection to the key that is not empty, or nil.
 func keyFinding(s *model.Stream, objections ...string) []model.Finding {
 	first := cmp.Or(objections...)
 	if first == "" {
@@ -175,7 +175,8 @@ func unusedTime(in *Input) ([]model.Finding, error) {
 	return append(out, missingTimestamps(in.Stream, in.Faults)...), nil
 }
 
-// Observation is a number that was taken as sent. That is usually right, so it goes on the card and is no finding.
+// Observation describes numbers that are stored as sent. That is usually right, so it goes on the card and is not a
+// finding.
 type Observation struct {
 	Text string
 	Fix  fmt.Stringer // a Setting, if one applies

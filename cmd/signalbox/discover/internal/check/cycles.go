@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxCycleLength  = 64 // the most unnamed devices that are detected in one row
+	maxCycleLength  = 64 // the largest number of unnamed devices that is detected in one row
 	minCycleSteps   = 7
 	minCycleMatches = 5
 )

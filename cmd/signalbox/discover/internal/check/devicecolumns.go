@@ -48,7 +48,8 @@ func deviceLikeColumns(s *model.Stream, e *model.Readings) []model.Finding {
 		}
 
 		every = append(every, c)
-		if len(e.Having(i, by)) == 1 || s.Drafts[0].Name != "" { // or the wrong topic level became the device
+		// A device name cut from a topic level may be the wrong part of it, so then all columns count.
+		if len(e.Having(i, by)) == 1 || s.Drafts[0].Name != "" {
 			list = append(list, c)
 		}
 	}
@@ -121,7 +122,7 @@ var randomName = vocab.Compile(`^[A-Za-z]*\d[A-Za-z]+\d[A-Za-z\d]*$`)
 // onlyNumbered matches names such as reg001.
 var onlyNumbered = vocab.Compile(`^\pL{1,3}[\d_]+$`)
 
-// withExamples names a column and some of its values. A list position has none.
+// withExamples returns the name of a column with some of its values. A list position has no examples.
 func withExamples(c *model.Column) string {
 	if len(c.Stats.Distinct) == 0 {
 		return prose.Name(c.Name)
@@ -179,7 +180,7 @@ func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 
 // addressedColumns reports columns that differ only in an address or long number. These devices should have rows.
 func addressedColumns(s *model.Stream, _ *model.Readings) []model.Finding {
-	same := map[string]string{} // path without the number
+	same := map[string]string{} // the last ID seen, by the path without it
 	for _, c := range s.Columns {
 		for _, key := range strings.FieldsFunc(c.From, func(r rune) bool { return strings.ContainsRune(".[]'", r) }) {
 			if !vocab.IsHardID(key) || c.Type == "TIMESTAMP" {
@@ -204,7 +205,7 @@ func addressedColumns(s *model.Stream, _ *model.Readings) []model.Finding {
 // splitMeasurement reports a measurement whose column differs between devices, as after a partial firmware update.
 func splitMeasurement(s *model.Stream, e *model.Readings) []model.Finding {
 	by := e.GroupBy(s.KeyIndexes())
-	first := map[string]int{} // by the name of the field
+	first := map[string]int{} // the first column, by measurement
 	for i, c := range s.Columns {
 		name := vocab.MeasureOf(cmp.Or(strings.TrimPrefix(c.From[strings.LastIndexByte(c.From, '.')+1:], "$"), c.Name))
 		if plain := vocab.MeasureOf("temperature"); c.IsMain && traits.IsTemperature(s, &c) &&
@@ -284,10 +285,10 @@ func falseHeader(s *model.Stream, _ *model.Readings) []model.Finding {
 // numberedName matches names that contain one number.
 var numberedName = vocab.Compile(`^(\D*\pL)_?(\d{1,3})(\D*)$`)
 
-// numberedSeries finds measurements that share a numbering (ph1, ph2, tds1, tds2). It returns one series and the
-// number of names in all of them.
+// numberedSeries finds measurements that share a numbering, such as ph1, ph2, tds1 and tds2. It returns one series, and
+// the number of names in all series with that numbering.
 func numberedSeries(names []string) (first []string, covered int) {
-	numbers, whole := map[string][]string{}, map[string][]string{} // by the rest of the name
+	numbers, whole := map[string][]string{}, map[string][]string{} // both indexed by the name without its number
 	for _, name := range names {
 		m := numberedName.FindStringSubmatch(name)
 		if m == nil || vocab.MainsTerm.MatchString(m[1]) {

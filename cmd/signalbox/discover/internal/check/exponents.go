@@ -25,7 +25,7 @@ var scaledUnit = vocab.Compile(`(^|[ (*x])(0\.0*1|1[eE][+-]?\d|10+|1/10+) *[\pLÂ
 
 // unappliedScales reports scale information that no column applies.
 func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
-	var scales []string // as SunSpec has them: W and W_SF
+	var scales []string // scale fields as in SunSpec: W_SF for W
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		if isUnappliedScale(s, c) {
@@ -111,7 +111,8 @@ func isUnappliedScale(s *model.Stream, c *model.Column) bool {
 	return !neutral && notLoRa && !traits.Applies(s, c)
 }
 
-// isFactor reports whether c is a multiplier other than 1. A lamp has a ct too, but no pt.
+// isFactor reports whether c is a multiplier other than 1. Transformer ratios count only as the pair ct and pt, because
+// a lamp has a ct (colour temperature) too.
 func isFactor(s *model.Stream, c *model.Column) bool {
 	transformer := c.Name == "ct" || c.Name == "pt"
 	pair := transformer && s.Drafts[0].HasColumn("ct") && s.Drafts[0].HasColumn("pt")

@@ -24,7 +24,8 @@ const (
 	maxPlainCount     = 100 // above this, an ambiguous name is treated as a measurement
 )
 
-// guessedScales reports numbers that were divided by a guess, and those too large for what they measure.
+// guessedScales reports numbers that were divided by a guessed factor, and those that are too large for what they
+// measure.
 func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	var taken, large []string
 	var fix fmt.Stringer
@@ -36,7 +37,7 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 					prose.Number(c.Stats.Farthest())))
 		case traits.LooksScaled(s, &c):
 			large = append(large, nameWithExample(&c))
-			if c.Value == "" { // not a single row
+			if c.Value == "" { // a real column, not one from rowsAsColumns
 				fix = cmp.Or(fix, s.FixFor(c.Name, "divide", "10"))
 			}
 		}
@@ -60,7 +61,7 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 }
 
 func nameWithExample(c *model.Column) string {
-	if c.Value != "" { // of rowsAsColumns
+	if c.Value != "" { // a pseudo-column from rowsAsColumns
 		return fmt.Sprintf("measurement `%s` (e.g. %s)", prose.Clean(c.Value, 60), prose.Number(c.Stats.Farthest()))
 	}
 	return fmt.Sprintf("`%s` (e.g. %s)", c.Name, prose.Number(c.Stats.Farthest()))
@@ -87,7 +88,7 @@ func Integers(s *model.Stream, e *model.Readings) (list []Observation) {
 		doubtful := unsure || !usual || cell
 		if traits.MeasuresWhole(s, &c) && !traits.LooksScaled(s, &c) && doubtful {
 			o := Observation{Text: nameWithExample(&c)}
-			if c.Value == "" { // a single row can be divided only in SQL
+			if c.Value == "" { // a pseudo-column can be divided only in SQL
 				o.Fix = s.FixFor(c.Name, "divide", "10")
 			}
 			list = append(list, o)
@@ -117,7 +118,8 @@ func rowsAsColumns(s *model.Stream, e *model.Readings) (out []model.Column) {
 		return slices.ContainsFunc(e.Texts[k], vocab.NamesQuantity)
 	}); at >= 0 {
 		key = keys[at]
-	} else if s.Columns[value].Stats.Integers && s.Columns[value].Type == "DOUBLE" { // reported for the whole column
+	} else if s.Columns[value].Stats.Integers && s.Columns[value].Type == "DOUBLE" {
+		// If all values are integers, the column is reported as a whole.
 		return nil
 	}
 

@@ -104,7 +104,7 @@ const samplesAdvice = "If they are successive samples of one sensor, give each i
 	"edge.yaml, name the fields with the start time and the interval, e.g. time: {from: $.ts, every: $.interval} " +
 	"(see \"The event time\" in docs/mapping.md)"
 
-// dropKeyAdvice is the end of a finding that doubts key column c.
+// dropKeyAdvice returns the end of a finding that doubts key column c. It says how to remove c from the key.
 func dropKeyAdvice(s *model.Stream, c *model.Column) string {
 	rest := slices.DeleteFunc(s.Keys(), func(name string) bool { return name == c.Name })
 	flag := model.ColumnsOverride("--key", s.Name, rest)
@@ -121,8 +121,8 @@ func dropKeyAdvice(s *model.Stream, c *model.Column) string {
 	return advice
 }
 
-// mixedDevices words the evidence that several devices share a row, with the present key and the remedy. id is the
-// column that seems to tell them apart, or nil.
+// mixedDevices returns the text of a finding that several devices share a row, with the evidence, the present key and
+// the remedy. id is the column that seems to tell the devices apart, or nil.
 func mixedDevices(s *model.Stream, evidence string, id *model.Column) string {
 	text := "all messages are treated as one device, but may come from several: " + evidence
 	if keys := s.Keys(); len(keys) > 0 {

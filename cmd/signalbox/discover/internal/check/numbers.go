@@ -61,7 +61,8 @@ func magnitudeJumps(s *model.Stream, e *model.Readings) (out []model.Finding) {
 					kilo := tens == kiloExponent && len(list) > 3
 					interior := j > 1 && j < len(list)-1
 					rescaled := movesPoint(x, y) || (min(x, y) >= minScaledSlowValue && vocab.MovesSlowly(c.Name))
-					if kilo || (interior && rescaled) { // once is enough: W, then kW
+					// These jumps count twice, because one is enough for a finding, as from W to kW.
+					if kilo || (interior && rescaled) {
 						n++
 					}
 					n = n + 1
@@ -74,14 +75,15 @@ func magnitudeJumps(s *model.Stream, e *model.Readings) (out []model.Finding) {
 			}
 		}
 
-		if n > 1 && otherJumps < 2*n { // among many other jumps these are chance
+		// Among many other jumps, these may be coincidence.
+		if n > 1 && otherJumps < 2*n {
 			out = append(out, model.Finding{Column: c.Name, Message: message})
 		}
 	}
 	return out
 }
 
-// movesPoint reports two numbers of which only the smaller has a fraction, as when a device begins to count tenths.
+// movesPoint reports two numbers of which only the smaller has a fraction, as when a device starts to send tenths.
 func movesPoint(x, y float64) bool {
 	small := min(math.Abs(x), math.Abs(y))
 	large := max(math.Abs(x), math.Abs(y))
@@ -99,7 +101,8 @@ func deviceScaleMismatch(s *model.Stream, e *model.Readings) (out []model.Findin
 			continue
 		}
 
-		var whole, others []int // the first reading of each device
+		// These hold the first row of each steady device: whole for those that send only integers, others for the rest.
+		var whole, others []int
 		for _, rows := range e.RowsByDevice(keys, i) {
 			first := e.Numbers[i][rows[0]]
 			deviates := func(row int) bool { return math.Abs(e.Numbers[i][row]/first-1) > maxSteadyDeviation }

@@ -43,7 +43,7 @@ func retainedOnly(s *model.Stream, _ *model.Readings) []model.Finding {
 		prose.ShellWord(prose.Clean(topics[kept[0]], 200)))
 }
 
-// NamesIn returns the levels of a topic that are variable in its pattern.
+// NamesIn returns the levels of a topic that are variable in its pattern, each preceded by a slash.
 func NamesIn(levels []model.Level, topic string) (out string) {
 	for i, part := range strings.Split(topic, "/") {
 		if i >= len(levels) || levels[i].Variable {

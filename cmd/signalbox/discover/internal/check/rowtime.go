@@ -72,7 +72,7 @@ func devicesWithoutRows(in *Input) (out []model.Finding, err error) {
 	return out, err
 }
 
-// RowCount counts the latest values of a stream.
+// RowCount returns the number of rows in a stream's table of latest values.
 func RowCount(eng *engine.Engine, s *model.Stream) (int, error) {
 	all, err := eng.Query("SELECT count(*) FROM " + sql.QuoteName(s.Name+model.NowTable))
 	if err != nil {

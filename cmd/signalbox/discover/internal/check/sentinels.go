@@ -17,7 +17,7 @@ import (
 
 const (
 	stateLimit             = 10  // integers from 0 to below this may be states
-	maxStateRatio          = 100 // of the two values of a two-state column
+	maxStateRatio          = 100 // between the two values of a two-state column
 	minOutlierGap          = 2
 	outlierRangeFactor     = 20 // an outlier's distance, in multiples of the range so far
 	maxAltitude            = 1e4
@@ -99,7 +99,8 @@ func extremeOutliers(c *model.Column, all [][]float64) (out []float64) {
 
 			twoValues := len(rest) > 0 && !varies(rest)
 			switch {
-			case twoValues && !usual && math.Abs(f) < maxStateRatio*max(stateLimit, math.Abs(rest[0])): // two states
+			// The two values may be two states.
+			case twoValues && !usual && math.Abs(f) < maxStateRatio*max(stateLimit, math.Abs(rest[0])):
 				continue
 			case len(rest) == 0 && usual:
 				rest = allBut(every, f)

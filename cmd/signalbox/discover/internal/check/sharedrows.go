@@ -70,7 +70,7 @@ func rotatesInRow(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	}
 
 	k := e.Sequence(keys, c)
-	if col.Type != "STRING" { // the pins of a board
+	if col.Type != "STRING" { // such as the pin numbers of a board
 		irregular := k.Changes > 0 && k.Stays > 0 && !k.Even
 		return irregular && !strings.HasPrefix(vocab.LastPart(col.Name), "chan") &&
 			len(col.Stats.Distinct) <= traits.MaxRooms
@@ -114,7 +114,8 @@ func alternatingValues(s *model.Stream, e *model.Readings, by []int) string {
 	return ""
 }
 
-// cyclingValues finds such a rotation in the main value by its period, which tolerates many devices and lost messages.
+// cyclingValues finds the same pattern as alternatingValues in the main value, but by its period. That tolerates many
+// devices and lost messages.
 func cyclingValues(s *model.Stream, e *model.Readings) string {
 	at := s.MainIndex()
 	if at < 0 || (s.Columns[at].Stats.Integers && s.Columns[at].Stats.Max-s.Columns[at].Stats.Min < 2) {
@@ -135,7 +136,8 @@ func cyclingValues(s *model.Stream, e *model.Readings) string {
 	return ""
 }
 
-// burstValues finds a field with several different values in every burst. One device would send it once.
+// burstValues finds a field with several different values in every burst. One device would send it once. If numbers is
+// set, only numeric fields count.
 func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) string {
 	for i, c := range s.Columns {
 		isKey := c.Key || c.From == "key($.*)"
@@ -221,12 +223,12 @@ func mayProveKeyLater(s *model.Stream, e *model.Readings, keys []int, c int) boo
 	switch {
 	case k.Changes == 0, k.Together:
 		return false
-		// nothing else names a device, and no interval shows one
+		// Nothing else names a device, and the timing is not that of a single device.
 	case !traits.KeyNamesDevices(s, e, keys) && erratic && isUnclassifiedString(col):
 		return true
 	case rank == model.RankNone:
 		return false
-	case ids && !traits.KeyNamesDevices(s, e, keys): // and nothing else names a device
+	case ids && !traits.KeyNamesDevices(s, e, keys):
 		return e.TooFewMessages(keys) || vocab.IsHardID(col.Stats.First())
 	}
 

@@ -14,9 +14,10 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// A measurement inside a string gets no mean and no limit. It shows as digits that change within a device.
+// A measurement inside a string gets no average and no threshold. It can be recognized by digits that change within a
+// device.
 
-// Length thresholds, in bytes.
+// These are length thresholds, in bytes.
 const (
 	minPaddedIDLength  = 6 // shorter zero-padded numbers may be measurements
 	minEncodedLength   = 8
@@ -69,7 +70,8 @@ func numbersInStrings(s *model.Stream, e *model.Readings) (out []model.Finding) 
 			list = append(list, fmt.Sprintf("`%s` (e.g. `%s`)", c.Name, prose.Clean(text, 40)))
 			samples = append(samples, text)
 		} else if at := slices.IndexFunc(c.Stats.Distinct, numberAndLetters.MatchString); at >= 0 &&
-			vocab.QuantityWord.MatchString(vocab.LastPart(c.Name)) && !c.HoldsNumbers() { // although it has not changed
+			vocab.QuantityWord.MatchString(vocab.LastPart(c.Name)) && !c.HoldsNumbers() {
+			// A column that is named like a quantity is reported even if it has not changed.
 			list = append(list, fmt.Sprintf("`%s` (e.g. `%s`)", c.Name, prose.Clean(c.Stats.Distinct[at], 40)))
 			samples = append(samples, c.Stats.Distinct[at])
 		}
@@ -139,7 +141,7 @@ func paddedStrings(s *model.Stream, _ *model.Readings) []model.Finding {
 		s.Name, prose.Labelled("column", list), s.FixFor(firstListed(list), "type", "DOUBLE"), likewise(list))
 }
 
-// hasChildColumns reports JSON that is kept as text, and whose fields have columns, too.
+// hasChildColumns reports whether c is JSON that is kept as text, and whose fields also have their own columns.
 func hasChildColumns(s *model.Stream, c *model.Column) bool {
 	path := strings.TrimSuffix(strings.TrimPrefix(c.From, "json("), ")")
 	return slices.ContainsFunc(s.Columns, func(o model.Column) bool { return strings.HasPrefix(o.From, path+".") })
@@ -311,7 +313,8 @@ func splitStrings(s *model.Stream, e *model.Readings) []model.Finding {
 		"%[1]s.OLD.name=NEW", s.Name, prose.Clean(strings.Join(list, "; "), prose.MaxListLength))
 }
 
-// describeSplit shows a string of column whole, and the values that the columns pieces extract from it.
+// describeSplit returns an example of a string in column whole, and of the values that the columns in pieces extract
+// from it.
 func describeSplit(s *model.Stream, e *model.Readings, whole int, pieces []int) string {
 	const maxPieces = 6
 	sample := s.Columns[whole].Stats.Richest()

@@ -110,7 +110,7 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 				prose.Number(c.Stats.Max))
 		case timed && !better, c.Split:
 		case len(c.Stats.Times) == 0, len(c.Stats.Distinct) < 2 && !e.Brief: // empty or constant
-		case len(s.Drafts) == 1 && c.From != "" && c.From == s.Drafts[0].Time.From: // it is the time
+		case len(s.Drafts) == 1 && c.From != "" && c.From == s.Drafts[0].Time.From: // already the event time
 		case c.From != "$" && slices.Contains(unreadable, c.From):
 		case strings.HasSuffix(c.Name, model.OfMinute):
 		case otherEvent && (timed || !isPeriodStart(&c)):
@@ -276,7 +276,7 @@ func tracksClock(s *payload.Stats) bool {
 		has := false
 
 		if f, ok := decode.Number(m.Text); ok && (f > minEpochSeconds || !s.Integers) {
-			first, _ := decode.Number(s.Times[0].Text) // seconds since an unknown epoch
+			first, _ := decode.Number(s.Times[0].Text) // the value may count seconds since an unknown epoch
 			drift := math.Abs(f - first - m.Received.Sub(s.Times[0].Received).Seconds())
 			has = matchesEpoch(m, f, payload.MaxBehind) || (f > minEpochSeconds && drift < payload.OneMoment.Seconds())
 		}
@@ -333,7 +333,8 @@ func showsDay(m payload.TimedValue) bool {
 	return has(m.Received) || has(m.Received.AddDate(0, 0, -1)) || isUnixTime
 }
 
-// timeFrom makes a column the event time. That is only advice if the user has to add its format.
+// timeFrom returns the setting that makes a column the event time. It returns it as plain advice if the user must also
+// supply the format.
 func timeFrom(s *model.Stream, c *model.Column) fmt.Stringer {
 	answer := s.FixFor(model.TimeColumn, "from", c.Name)
 	if _, _, err := payload.InUTC.Read(c.Stats.First(), "", time.Time{}); err != nil {
