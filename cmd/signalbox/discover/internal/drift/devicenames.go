@@ -34,14 +34,14 @@ const renamedWithin = 3 * time.Second
 // maxCleared limits the cleared topics that await a successor. More at once indicate a broker cleanup.
 const maxCleared = 16
 
-// NewName is the renaming of a device in a key column.
+// NewName records that a device was renamed in a key column of a stream.
 type NewName struct{ Stream, Column, From, To string }
 
 // topicTracker tracks cleared and new topics.
 type topicTracker struct {
-	last    map[string]uint64 // the hash of the last message; 0 if it came before this start
+	last    map[string]uint64 // hash of each topic's last message; 0 if that came before this start
 	cleared []emptiedTopic
-	wills   bool // a topic was emptied and came back: these devices have empty last wills
+	wills   bool // a topic was emptied and came back, so these devices have empty last wills
 	names   []NewName
 }
 
@@ -51,7 +51,8 @@ type emptiedTopic struct {
 	last  uint64
 }
 
-// recall restores a device of an earlier Watch: a topic, optionally followed by space-separated key values.
+// recall marks the topic of a device from an earlier Watch as known. device is the topic, optionally followed by
+// space-separated key values. A topic may itself contain spaces, so every prefix before a space is marked.
 func (h *topicTracker) recall(device string) {
 	for at, r := range device + " " {
 		if r == ' ' {
@@ -93,7 +94,7 @@ func (w *Watch) matchClearedTopic(m *recording.Message) {
 	if names := w.changedKeys(same[0].topic, m); len(names) > 0 {
 		h.names, h.cleared = append(h.names, names...),
 			slices.DeleteFunc(h.cleared, func(c emptiedTopic) bool { return c == same[0] })
-		delete(h.last, same[0].topic) // it may get that name again
+		delete(h.last, same[0].topic) // the device may get its old name back
 	}
 }
 
@@ -152,9 +153,9 @@ func (w *Watch) TakeNewNames() (names []NewName) {
 // givenNames tracks which device sends under each user-assigned name. It is not persisted, because a conflict
 // reappears right after a restart.
 type givenNames struct {
-	decoder *decode.Decoder        // also reads each name as it was sent; nil if none is given
+	decoder *decode.Decoder        // also reads each name as it was sent; nil if no mapping has names
 	senders map[string]*lastSender // by stream, key and columns
-	found   map[string]string      // by stream and key
+	found   map[string]string      // notices, by stream and key
 }
 
 // rawSuffix marks the copy of a column that has its values before names are applied.
@@ -229,7 +230,9 @@ func (w *Watch) checkSenders(m *recording.Message) {
 	}
 }
 
-// trackSender records a reading. Devices that fill different columns, such as a door and a probe, may share a name.
+// trackSender records a reading. called is the name that the user assigned to its device, sent is the name that the
+// device sent, and filled lists the columns with values. Devices that fill different columns, such as a door and a
+// probe, may share a name.
 func (w *Watch) trackSender(stream, called, sent, filled string) {
 	last := track(w, w.given.senders, stream+" "+called+filled, lastSender{name: sent})
 	if last == nil || last.name == sent {
@@ -248,16 +251,16 @@ func (w *Watch) trackSender(stream, called, sent, filled string) {
 	last.name = sent
 }
 
-// labels are the names that came with one id.
+// labels tracks the labels that were sent with one device ID.
 type labels struct {
 	now, before Cadence
 	first       string
-	readings    int  // with the name that it has now
-	shared      bool // it has several, side by side or in turn
+	readings    int  // readings with the current label
+	shared      bool // the ID has several labels, at once or in turn
 }
 
-// SettledAfter is the number of readings after which a label belongs to its ID. A scanner stays on each of its probes
-// for fewer.
+// SettledAfter is the number of readings after which a label belongs to its ID. A scanner that cycles through its
+// probes sends fewer readings for each.
 const SettledAfter = 20
 
 // see records a reading and reports whether its label has replaced the previous one.

@@ -21,7 +21,7 @@ import (
 // CalmReadings is the number of similar readings required before and after a jump.
 const CalmReadings = 3
 
-// Distances between readings, in powers of ten.
+// These are distances between readings, in powers of ten.
 const (
 	calmDecades                = 0.3 // a factor of 2
 	jumpDecades                = 0.7 // a factor of 5
@@ -38,17 +38,20 @@ const (
 // series is the state of one column of one device.
 type series struct {
 	Last     float64
-	Calm     int     // readings that were like Last
-	Decimals int     // the most that a reading had, since the last jump by a power of ten
+	Calm     int // consecutive readings similar to Last; negated after a sentinel notice
+	Decimals int // most decimals of any reading since the last jump by a power of ten
+	// From and To are the values before and after that jump. From is 0 if there was none, or if it was dismissed.
 	From, To float64 `json:",omitempty"`
 	Before   int     `json:",omitempty"` // decimals before that jump
-	New      bool    `json:",omitempty"` // From is of another device: this one began with To
-	Heard    int64   // s
+	New      bool    `json:",omitempty"` // From belongs to another device, and this one began with To
+	Heard    int64   // time of the last reading, in Unix seconds
 	Motion   motion  `json:",omitzero"`
 
-	Instead map[string]int `json:",omitempty"` // readings since each column that it may replace had one
+	// Instead counts, for each column that this one may replace, the readings since that column had one. It holds
+	// hasBoth if the device sends both.
+	Instead map[string]int `json:",omitempty"`
 
-	fellFrom float64 // see checkSentinelStep
+	fellFrom float64 // the value before a large step; see checkSentinelStep
 }
 
 // Number checks the next value of a numeric column.
@@ -71,7 +74,7 @@ func (w *Watch) Number(stream, col, device string, x float64) {
 			w.note("no value of "+name, "column %s jumped from %[3]s to %[2]s. If %[2]s is an error code, it "+
 				"distorts averages and alerts. To ignore it, %[4]s",
 				describeSeries(who), prose.Number(x), prose.Number(v.Last), c.sentinelAdvice(col, x))
-			v.Calm = -v.Calm // once, until a reading comes
+			v.Calm = -v.Calm // report it only once, until a real reading arrives
 		}
 		return
 	}
@@ -109,7 +112,8 @@ func (w *Watch) Number(stream, col, device string, x float64) {
 	w.checkScale(who, col, c, v, x)
 }
 
-// scaledAboveOthers reports a first reading that is powers of ten above other devices', as from another vendor's sensor.
+// scaledAboveOthers reports whether a device's first reading is powers of ten above those of other devices, as it may
+// be from another vendor's sensor.
 func (c *columnState) scaledAboveOthers(col string, x float64) bool {
 	peer := &c.largest
 	lostDecimals := !c.Wild && peer.Decimals > 0 && x == math.Trunc(x)
@@ -121,7 +125,7 @@ func (w *Watch) checkScale(who, col string, c *columnState, v *series, x float64
 	tens := math.Log10(x / v.Last)
 	_, fraction, _ := strings.Cut(prose.Number(x), ".")
 	reverted := v.From != 0 && math.Abs(math.Log10(x/v.From)) < calmDecades && math.Abs(tens) > jumpDecades
-	// integer watts never gain decimals, however much they jump
+	// A column of integer watts never gains decimals, however much it jumps, so new decimals suggest kilowatts.
 	toKilo := fraction != "" && v.Decimals == 0 && math.Abs(tens+kiloDecades) < kiloTolerance
 	rescaled := func() bool {
 		byTens := !c.Wild && x*v.Last > 0 && traits.ByTens(v.Last, x) > 0
@@ -170,7 +174,7 @@ func (w *Watch) checkScale(who, col string, c *columnState, v *series, x float64
 	}
 }
 
-// crossedThousand reports a drop that a thousands separator explains: 985 kg, then 1.020 kg.
+// crossedThousand reports a drop that a thousands separator explains, as from 985 kg to 1.020 kg.
 func (v *series) crossedThousand() bool {
 	const minDrop = 100 // ratio
 	wasSmallInteger := v.Before == 0 && v.From < 1000
@@ -205,7 +209,7 @@ func (w *Watch) checkDegrees(who string, v *series, x float64) {
 	}
 }
 
-// sameDegrees reports one temperature in °C and in °F.
+// sameDegrees reports whether x and y are about the same temperature, one in °C and the other in °F.
 func sameDegrees(x, y float64) bool {
 	return min(math.Abs(x*1.8+32-y), math.Abs(y*1.8+32-x)) <= nearDegrees
 }
@@ -215,7 +219,7 @@ const aboutDegrees = "degrees of "
 // degreeStep is a suspected switch between °C and °F.
 type degreeStep struct {
 	from, to float64
-	stayed   int // readings
+	stayed   int // readings that stayed near the new value
 }
 
 const (
@@ -223,8 +227,9 @@ const (
 	minDegreeStep = 5 * nearDegrees
 )
 
-// inTenths reports a temperature or humidity that switches between decimals and integers scaled by a power of ten.
-// If it crosses maxUnscaled the factor may be inexact: a room cools overnight.
+// inTenths reports a temperature or humidity that switches between decimals and integers scaled by a power of ten. If
+// it crosses maxUnscaled, the factor may be less exact, because the real value can change too, as when a room cools
+// overnight.
 func (v *series) inTenths(col string, x float64) bool {
 	const (
 		minFactor, maxFactor       = 5, 2000
@@ -236,7 +241,8 @@ func (v *series) inTenths(col string, x float64) bool {
 	up := math.Abs(x) == large
 	toInteger := up && v.Decimals > 0 && x == math.Trunc(x)
 	freezerJump := x < 0 && v.Last < 0 && large-small > traits.FarDegrees
-	if toInteger && freezerJump && vocab.Temperature.MatchString(col) { // it may warm up while it switches to tenths
+	// A freezer may warm up while it switches to tenths, so any factor counts.
+	if toInteger && freezerJump && vocab.Temperature.MatchString(col) {
 		return true
 	}
 

@@ -11,23 +11,23 @@ import (
 	"signalbox/edge/decode"
 )
 
-// SeriesKept is the retention of an idle series. It matches that of latest-value tables.
+// SeriesKept is the retention of an idle series. It matches that of the tables of latest values.
 const SeriesKept = 30 * 24 * time.Hour
 
 // Memory is the state of a Watch, stored as JSON so that changes during downtime are detected.
 type Memory struct {
 	Columns map[string]*columnState                             // by STREAM.COLUMN
 	Series  map[string]*series                                  // by STREAM.COLUMN of DEVICE
-	Words   map[string]*stateFormat                             // the same, of states
+	Words   map[string]*stateFormat                             // state notations, indexed like Series
 	Units   map[string]string                                   // the first announced unit of each value
 	Found   struct{ Scales, Shared, Changes map[string]string } // notices, by subject
-	Now     int64                                               // s, the receipt of the last message
+	Now     int64                                               // receipt of the last message, in Unix seconds
 }
 
 // columnState is the state of a column across all devices.
 type columnState struct {
-	Calculation string // what its mappings do with a number
-	Wild        bool   // it jumps by itself, as power and light do
+	Calculation string // how its mappings convert a number
+	Wild        bool   // its values jump naturally, as power and light do
 
 	largest series       // the stable series with the largest magnitude
 	mapped  model.Column // from its last mapping
@@ -44,7 +44,8 @@ func (c *columnState) see(v *series) {
 // Edit says whether the user has changed how a column of a stream is read.
 type Edit func(stream, column string) bool
 
-// Special column arguments of an Edit: any part of the stream's mappings, and their row selection.
+// These are special column arguments of an Edit. AnyPart stands for any part of the stream's mappings, and ItsRows for
+// their row selection.
 const (
 	AnyPart = "*"
 	ItsRows = "[]"
@@ -53,7 +54,7 @@ const (
 // Answered reports whether the user has edited a notice's subject: a column, a stream or a value that a topic describes.
 func (w *Watch) Answered(about string, edited Edit) bool {
 	subject := about
-	if kind, rest, has := strings.Cut(about, " of "); has && !strings.Contains(kind, ".") { // sign of shop.t1
+	if kind, rest, has := strings.Cut(about, " of "); has && !strings.Contains(kind, ".") { // as in "sign of shop.t1"
 		subject = rest
 	}
 
@@ -74,7 +75,8 @@ func hasTopic(m *decode.Mapping, topic string) bool {
 	return topics.Has(topic)
 }
 
-// recalculated reports whether a column (with AnyPart, any column) has a new calculation or is not in a mapping.
+// recalculated reports whether a column has a new calculation or is not in a mapping. With AnyPart, it checks all
+// columns of the stream.
 func (w *Watch) recalculated(old *Memory, stream, column string) bool {
 	for name, was := range old.Columns {
 		about := name == stream+"."+column || (column == AnyPart && strings.HasPrefix(name, stream+"."))
@@ -90,7 +92,8 @@ func (w *Watch) recalculated(old *Memory, stream, column string) bool {
 // Recall restores the state of an earlier Watch. Columns with a new calculation start over. An edit clears the notices
 // that it can fix.
 func (w *Watch) Recall(old *Memory, edited Edit) {
-	rescaled := func(stream, column string) bool { // no_value and the like fix neither units nor clocks
+	// Only some edits count for notices about units and clocks. Settings such as no_value fix neither.
+	rescaled := func(stream, column string) bool {
 		return edited(stream, column) && (edited(stream, ItsRows) || w.recalculated(old, stream, column))
 	}
 	ends := func(about, _ string) bool {
@@ -102,7 +105,9 @@ func (w *Watch) Recall(old *Memory, edited Edit) {
 		return w.Answered(about, edited)
 	}
 
-	jumped := map[string]bool{} // a divide that fixes these columns for one device breaks them for the others
+	// In a column whose scale jumped, a divisor that fixes one device breaks the others. The others keep their
+	// state, so that this is detected.
+	jumped := map[string]bool{}
 	for who := range old.Found.Scales {
 		name, _, _ := strings.Cut(who, " of ")
 		jumped[name] = true

@@ -18,7 +18,7 @@ import (
 // renamedColumn pairs two similarly named columns of an earlier and a later mapping of one topic.
 type renamedColumn struct {
 	old, fresh string // as STREAM.COLUMN
-	path, both string // the from of the later one, and one that reads both
+	path, both string // the later column's from, and a from that reads both fields
 }
 
 // nameDistance returns the edit distance of the names, or 0 if one is a prefix of the other.
@@ -81,7 +81,8 @@ const aboutRename = "new name of "
 // hasBoth marks, in series.Instead, a device that sends both fields. If one probe fails, that is not a rename.
 const hasBoth = -1
 
-// checkRenamedField reports a field that a device sends in place of another, only once so that the user can dismiss it.
+// checkRenamedField reports a field that a device sends in place of another. It reports it only once, so that the user
+// can dismiss the notice.
 func (w *Watch) checkRenamedField(name, device string) {
 	of := " of " + device
 	named := false

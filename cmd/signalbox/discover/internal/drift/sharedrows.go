@@ -35,7 +35,7 @@ func isNumeric(f column.Field) bool {
 	return f.Type.Kind == column.Double || f.Type.Kind == column.BigInt
 }
 
-// mayNumberDevice reports a numeric column that is not named for a measurement: axle, stn.
+// mayNumberDevice reports a numeric column that is not named like a measurement, such as axle or stn.
 func mayNumberDevice(f column.Field) bool {
 	if !isNumeric(f) || vocab.RelayName.MatchString(f.Name) {
 		return false
@@ -46,17 +46,19 @@ func mayNumberDevice(f column.Field) bool {
 // Sharing tracks one column of a row, to detect two devices that write to it.
 type Sharing struct {
 	first, other Cadence
-	since        int  // readings of first after the last one of other
-	together     bool // two serial numbers came before the first had a regular interval, as when both send from the start
+	since        int // readings of first after the last one of other
+	// together means that two serial numbers came before the first had a regular interval, as when both devices send
+	// from the start.
+	together bool
 }
 
-// Cadence is the timing of the readings that have one name in that column.
+// Cadence is the timing of the readings that have the same name in one column.
 type Cadence struct {
 	Name        string
 	At          time.Time
 	interval    time.Duration
 	regular     int       // consecutive intervals of similar length
-	now, before []float64 // the numbers of the last two readings, by column; NaN = none
+	now, before []float64 // numbers of the last two readings, by column; NaN if absent
 }
 
 // jitter returns the tolerated deviation from the reporting interval.
@@ -100,7 +102,7 @@ func (s *Sharing) See(fresh Cadence) bool {
 	case s.together && name == s.other.Name && s.since > 0:
 		s.other.record(at, numbers)
 		s.since = 0
-		// exact alternation suggests one device that changes its cell with each message
+		// Exact alternation suggests one device that changes its cell with each message.
 		halfway := (at.Sub(s.first.At) - s.first.interval/2).Abs() < s.first.jitter()/2
 		bothRegular := s.other.regular > 1 && s.first.regular > 1
 		return bothRegular && (s.other.interval-s.first.interval).Abs() < s.first.jitter() && !halfway
@@ -108,7 +110,8 @@ func (s *Sharing) See(fresh Cadence) bool {
 		s.other = fresh
 		s.since = 0
 		s.together = true
-	case s.first.regular == 0, at.Sub(s.first.At) > s.first.interval*5/4: // the first has no interval, or has ended
+	// Start over if the first name has no regular interval, or has stopped.
+	case s.first.regular == 0, at.Sub(s.first.At) > s.first.interval*5/4:
 		*s = Sharing{first: fresh}
 	case s.other.Name == "":
 		s.other = fresh
@@ -116,13 +119,14 @@ func (s *Sharing) See(fresh Cadence) bool {
 	case name == s.other.Name:
 		s.other.record(at, numbers)
 		s.since = 0
-		return s.other.regular == 1 // once: sooner or later any two series are apart
+		// Report this only once, because any two series differ sooner or later.
+		return s.other.regular == 1
 	}
 	return false
 }
 
-// clash describes the number in which the two differ most; "" if they may be one device. Where the names are ids, any
-// difference counts.
+// clash describes the number in which the two suspected devices differ most, or returns "" if they may be one device.
+// name is the column that holds their names. If those are IDs, any difference counts.
 func (s *Sharing) clash(fields []column.Field, name string) (message string) {
 	const noiseFactor, minDifference = 3, 3 * model.MinJump
 	a := &s.first
@@ -134,7 +138,8 @@ func (s *Sharing) clash(fields []column.Field, name string) (message string) {
 	}
 
 	idColumn := slices.ContainsFunc(fields, func(f column.Field) bool { return f.Name == name && mayNameDevice(f) })
-	if !idColumn && (a.Name == "0" || (a.interval-b.interval).Abs() > a.jitter()) { // a switch on a timer
+	// Such a column may be a switch on a timer.
+	if !idColumn && (a.Name == "0" || (a.interval-b.interval).Abs() > a.jitter()) {
 		return ""
 	}
 
@@ -156,17 +161,17 @@ func (s *Sharing) clash(fields []column.Field, name string) (message string) {
 	return message
 }
 
-// turns holds the latest values of a row since its strings last changed.
+// turns holds the latest values of one measurement of a row, since the row's strings last changed.
 type turns struct {
 	texts string
-	time  int64 // ns, of the last reading
+	time  int64 // time of the last reading, in Unix nanoseconds
 	last  []float64
 }
 
-// TurnsKept are three rounds of four devices.
+// TurnsKept is the number of values that Nameless examines at once. It covers three rounds of four devices.
 const TurnsKept = 12
 
-// Nameless reports a second device that no column identifies: a slow-moving value oscillates.
+// Nameless reports a second device that no column identifies. The evidence is that a slow-moving value oscillates.
 func (w *Watch) Nameless(stream *column.Schema, device, texts string, when int64, numbers []float64) {
 	at := slices.IndexFunc(stream.Fields, func(f column.Field) bool {
 		return f.Type.Kind == column.Double &&
@@ -186,7 +191,8 @@ func (w *Watch) Nameless(stream *column.Schema, device, texts string, when int64
 		return
 	}
 
-	late := when < t.time-int64(payload.MaxAhead) // stored readings come between the new ones
+	// Buffered readings may arrive between the new ones, and would look like oscillation.
+	late := when < t.time-int64(payload.MaxAhead)
 	t.time = when
 	if late {
 		t.last = t.last[:0]

@@ -12,10 +12,10 @@ import (
 // A STRING column accepts anything. If a door switches from open to true, nothing is rejected, but a rule that tests
 // for open never fires.
 
-// stateFormat is how one device has written a state so far.
+// stateFormat records how one device has written a state so far.
 type stateFormat struct {
-	Word   string // the last one
-	Heard  int64  // s
+	Word   string // the last state
+	Heard  int64  // time of the last state, in Unix seconds
 	Varies bool   // the device also sends numbers other than 0 and 1
 }
 
@@ -42,7 +42,8 @@ func formOf(text string) string {
 func (w *Watch) checkStateFormat(stream, col, device, text string) {
 	who := stream + "." + col + " of " + device
 	form := formOf(text)
-	if was := w.Words[who]; was != nil && form == "" && !payload.NotNumber(text) { // the position of a blind
+	// Other numbers show that the column is not only a state, as with the position of a blind.
+	if was := w.Words[who]; was != nil && form == "" && !payload.NotNumber(text) {
 		was.Varies = true
 		delete(w.Found.Changes, AboutWords+who)
 	}

@@ -19,7 +19,7 @@ import (
 // much longer than ever before.
 const (
 	minTurns      = 10
-	flicker       = 2.5 // in steps; a smaller reversal is noise in the last digit
+	flicker       = 2.5 // in units of motion.Step; a smaller reversal is noise in the last digit
 	stuckFor      = time.Hour
 	stuckReadings = 30
 	stuckTimes    = 10
@@ -27,12 +27,17 @@ const (
 
 const aboutStuck = "standstill of "
 
-// motion is how a value of one device moves.
+// motion records how a value of one device has moved.
 type motion struct {
-	Way, Turns    int     // 1 = up, -1 = down; changes of direction, up to minTurns
-	Rest, Longest int     // equal readings in a row: now, and at most
-	Step, Peak    float64 // the least change, and where it turned last
-	Since         int64   // s, the last change
+	// Way is the direction of the last change: 1 for up and -1 for down. Turns counts the changes of direction, up to
+	// minTurns.
+	Way, Turns int
+	// Rest is the current number of repeated readings in a row, and Longest is the largest so far.
+	Rest, Longest int
+	// Step is the smallest change seen, and Peak is the value at the last change of direction.
+	Step, Peak float64
+	// Since is the time of the last change, in Unix seconds.
+	Since int64
 }
 
 // checkStuck reports a stuck value. x is the reading after v.Last.
@@ -52,7 +57,9 @@ func (w *Watch) checkStuck(who, col string, v *series, x float64) {
 		if named {
 			delete(w.Found.Changes, aboutStuck+who)
 		}
-		if !named || !vocab.Temperature.MatchString(col) { // a tank that has rested may do so again
+		// A value that has been constant, such as a tank level, may be so again. But a temperature that was reported as
+		// stuck does not raise Longest.
+		if !named || !vocab.Temperature.MatchString(col) {
 			m.Longest = max(m.Longest, m.Rest)
 		}
 
@@ -68,7 +75,7 @@ func (w *Watch) checkStuck(who, col string, v *series, x float64) {
 		return
 	}
 
-	m.Turns = 0 // once
+	m.Turns = 0 // report it only once
 	atEnd := x == 0 || x == 100
 	probe := vocab.Temperature.MatchString(col) || (vocab.OwnProbe.MatchString(col) && !atEnd)
 	mayBeConstant := vocab.NotProbe.MatchString(col) || vocab.UserSetting.MatchString(col)
@@ -97,7 +104,7 @@ func (w *Watch) checkSentinelStep(name, who, col string, v *series, x float64) {
 		return
 	}
 
-	rescaled := v.From != 0 && v.pointMoved(col) // has its own notice
+	rescaled := v.From != 0 && v.pointMoved(col) // a new scale has its own notice
 	filtered := w.leavesOut(col, x) || (strings.Contains(w.sql, sql.QuoteName(col)+" <> 0") && x == 0)
 	if rescaled || filtered || vocab.NotProbe.MatchString(col) {
 		return
@@ -110,7 +117,7 @@ func (w *Watch) checkSentinelStep(name, who, col string, v *series, x float64) {
 	}
 }
 
-// maxOvenDegrees is a temperature that few thermostats hold.
+// maxOvenDegrees is a temperature above which few thermostats are set.
 const maxOvenDegrees = 300
 
 // isOutOfReach reports a value that a probe cannot reach in one step. Machine values may jump anywhere.

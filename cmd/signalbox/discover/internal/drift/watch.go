@@ -22,10 +22,10 @@ import (
 
 // What discover inferred can become wrong without any message being rejected, so readings are checked continuously.
 
-// MaxWatched limits the number of tracked series, and that of descriptions.
+// MaxWatched limits the number of tracked series, and also the number of tracked descriptions.
 const MaxWatched = 50_000
 
-// Watch follows the readings of devices.
+// Watch checks live readings for changes that their mappings do not expect, such as a new unit.
 type Watch struct {
 	Memory
 
@@ -52,7 +52,7 @@ type Watch struct {
 	untracked int               // readings skipped because of MaxWatched
 }
 
-// NewWatch follows what the mappings of a folder read.
+// NewWatch returns a Watch for the messages that a folder's mappings read.
 func NewWatch(files []ddl.File, mappings []decode.Mapping) *Watch {
 	w := &Watch{Memory: Memory{Columns: map[string]*columnState{}, Series: map[string]*series{},
 		Units: map[string]string{}, Words: map[string]*stateFormat{}},
@@ -128,7 +128,8 @@ func (w *Watch) See(messages []recording.Message) {
 		w.Now = m.At.Unix()
 		w.decoder.Decode(decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers,
 			Received: m.At.UnixNano(), Retained: m.Retained, Unsure: true})
-		w.decoder.Requests() // the agent asks for births; these would pile up
+		// Discard the requests for Sparkplug births, which would pile up. The agent sends its own.
+		w.decoder.Requests()
 		for _, b := range w.decoder.Take() {
 			w.readings(&m, b)
 		}
@@ -143,11 +144,13 @@ func (w *Watch) Descriptions(topic string, list []catalog.Description) {
 		if cmp.Or(e.Divide, 1) == 1 {
 			return e.Unit
 		}
-		return fmt.Sprintf("%s %s", prose.Number(1/(math.Round(e.Divide*1e6)/1e6)), e.Unit) // watched.json has it so
+		// watched.json stores the scale in this form, so it must not change.
+		return fmt.Sprintf("%s %s", prose.Number(1/(math.Round(e.Divide*1e6)/1e6)), e.Unit)
 	}
 
 	for _, e := range list {
-		who := fmt.Sprintf("%s of %s", cmp.Or(e.Name, e.Path), topic) // one field may be described twice, in two units
+		// Prefer the name to the path, because one field may be described twice, in two units.
+		who := fmt.Sprintf("%s of %s", cmp.Or(e.Name, e.Path), topic)
 		message := "field " + describeSeries(strings.TrimPrefix(who, "@."))
 		if strings.HasPrefix(who, "$ of ") {
 			message = "topic " + prose.Name(topic)
@@ -189,7 +192,7 @@ func (w *Watch) readings(m *recording.Message, b *column.Batch) {
 		device := m.Topic
 		numbers := make([]float64, len(fields))
 		var missing []string
-		named := false // by its message
+		named := false // the payload, and not only the topic, names the device
 		for i, f := range fields {
 			v := b.Cols[i].Datum(row)
 			numbers[i] = v.F
@@ -300,7 +303,8 @@ func (w *Watch) checkBirthUnit(topic string, e catalog.Description) {
 	}
 }
 
-// describeSeries words the subject "COLUMN of DEVICE" for a notice. The subject itself is stored, so it cannot change.
+// describeSeries formats the subject "COLUMN of DEVICE" for a notice. The subject itself is stored, so its form cannot
+// change.
 func describeSeries(who string) string {
 	name, device, _ := strings.Cut(who, " of ")
 	return prose.Name(name) + " of device " + prose.Name(device)

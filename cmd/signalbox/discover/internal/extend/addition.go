@@ -37,7 +37,7 @@ type Addition struct {
 
 	folder string
 	edge   *EdgeText
-	files  []string // that are new: name, text, name, text
+	files  []string // new files, as alternating names and contents
 }
 
 // Add prepares the changes for moved devices and new plans. Each plan gets its own files.
@@ -66,7 +66,7 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 			return slices.Contains(existing, strings.ToLower(s.Name))
 		})
 		if len(f.Streams) == 0 {
-			continue // its mappings fill streams that are there
+			continue // the plan's mappings only fill existing streams
 		}
 
 		for _, s := range f.Streams {
@@ -80,7 +80,8 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 			if i > 0 {
 				name = h.freeName(page.Streams[0].Name)
 			}
-			if len(pages) > 0 { // the first by name is the overview, and stays it
+			// The first page in alphabetical order is the overview, so new pages must sort after the existing ones.
+			if len(pages) > 0 {
 				page.Page = slices.Max(pages) + "-" + name
 			} else {
 				pages = []string{h.DefaultPage}
@@ -148,7 +149,8 @@ func splitPages(f *infer.Plan) []*render.Input {
 
 // insertIndex returns the position for a new mapping: before the first one that would shadow it, or else the end.
 func insertIndex(m decode.Mapping, among []decode.Mapping) int {
-	text := func(topic string) decode.Mapping { // only the topics count here
+	// Only the topics matter here, so the rest of the mapping is a placeholder.
+	text := func(topic string) decode.Mapping {
 		return decode.Mapping{Topic: topic, Format: "text", Stream: "s", Columns: []decode.Column{{Name: "v", From: "$"}}}
 	}
 	for i, o := range among {
@@ -236,7 +238,8 @@ func (h Folder) assignStream(a *infer.Pass, old *decode.Mapping, m *traits.NewFi
 	keys map[string][]string, streams map[string]string) {
 	key := keyOfMapping(old, keys)
 	finds := func(c decode.Column) bool { finds, _ := tryColumn(m, c, old, samples, a.Now); return finds }
-	if m.Known { // a topic that all devices share does not identify one
+	// A topic that all devices share does not identify one, so the messages must also have the key.
+	if m.Known {
 		m.Known = len(key) == 0 || slices.ContainsFunc(key, ofTopic) || slices.ContainsFunc(key, finds)
 	}
 
@@ -259,7 +262,8 @@ func (h Folder) assignStream(a *infer.Pass, old *decode.Mapping, m *traits.NewFi
 
 		c := o.Columns[at]
 		c.Required, c.Type = false, cmp.Or(strings.ToUpper(c.Type), "STRING")
-		if o.Stream == old.Stream { // a second mapping would make two readings of each message
+		// A second mapping into the same stream would make two readings of each message.
+		if o.Stream == old.Stream {
 			a.Note(model.AlertCoverage, "", "stream `%s`: the field `%[3]s` is stored in column `%[2]s` for topic "+
 				"`%[4]s`, but not for topic `%[5]s`, which now sends it too. If it is the same measurement, copy "+
 				"that column to the mapping of `%[5]s` in edge.yaml, so that your alerts see it",

@@ -17,7 +17,7 @@ import (
 	"signalbox/internal/yamlfile"
 )
 
-// EdgeText is edge.yaml as the user has written it. A change leaves all other bytes as they are.
+// EdgeText is the text of edge.yaml as the user wrote it. An edit leaves all other bytes unchanged.
 type EdgeText struct {
 	path  string
 	Was   []byte
@@ -73,7 +73,8 @@ func valueAt(n *yamlfile.Node, key string) *yamlfile.Node {
 // Insert adds a mapping, given with a two-space indent, at a list index. It reports whether that succeeded.
 func (e *EdgeText) Insert(place int, mapping string) bool {
 	list := e.root().Get("mappings")
-	if list == nil { // so far it only says where the broker is
+	// The file may so far only say where the broker is.
+	if list == nil {
 		e.put(len(e.Lines), "\nmappings:\n"+mapping)
 		return len(valueAt(e.root(), "mappings").List) == 1
 	}
@@ -91,8 +92,8 @@ func (e *EdgeText) Insert(place int, mapping string) bool {
 	return len(valueAt(e.root(), "mappings").List) == len(ends)
 }
 
-// items returns where a list's key and each of its items end, and its indent. A commented-out column stays with its
-// mapping.
+// items returns the line numbers at which a list's key and each of its items end, and the list's indent. first is the
+// line of the key. A commented-out column stays with its mapping.
 func (e *EdgeText) items(first int) (ends []int, indent int) {
 	ends = []int{first}
 	indent = 2
@@ -120,7 +121,7 @@ func (e *EdgeText) items(first int) (ends []int, indent int) {
 	return ends, indent
 }
 
-// put inserts lines, with the line ends of the file.
+// put inserts lines at an index, with the line endings that the file uses.
 func (e *EdgeText) put(at int, text string) {
 	end := "\n"
 	if bytes.Contains(e.Was, []byte("\r\n")) {
@@ -136,9 +137,10 @@ func (e *EdgeText) put(at int, text string) {
 	}
 }
 
-// change gives the column of a rename its new path.
+// change applies a rename, by giving its column the new path.
 func (e *EdgeText) change(r rename) error {
-	for _, m := range slices.Backward(valueAt(e.root(), "mappings").List) { // an edit shifts the rest of its line
+	// Go backwards, because an edit shifts the rest of its line.
+	for _, m := range slices.Backward(valueAt(e.root(), "mappings").List) {
 		m.StraightQuotes()
 		if valueAt(m, "topic").Text != r.topic || valueAt(m, "stream").Text != r.stream {
 			continue
@@ -156,7 +158,7 @@ func (e *EdgeText) change(r rename) error {
 	return nil
 }
 
-// replace rewrites a scalar in any quoting style.
+// replace rewrites a scalar in any quoting style, and reports whether it succeeded.
 func (e *EdgeText) replace(value *yamlfile.Node, now string) bool {
 	line := e.Lines[value.Line-1]
 	start := len(string([]rune(line)[:min(max(0, value.Col-2), utf8.RuneCountInString(line))]))
@@ -169,7 +171,8 @@ func (e *EdgeText) replace(value *yamlfile.Node, now string) bool {
 			return true
 		}
 	}
-	return strings.HasPrefix(strings.TrimLeft(line[start:], " :"), prose.Quote(now)) // two mappings may share it by an anchor
+	// The scalar may already be replaced, if two mappings share it through a YAML anchor.
+	return strings.HasPrefix(strings.TrimLeft(line[start:], " :"), prose.Quote(now))
 }
 
 // write replaces the file. It preserves symlinks, and permissions because the file may contain a password.

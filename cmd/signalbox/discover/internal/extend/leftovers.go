@@ -18,7 +18,8 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Left describes what the mappings still fail to read on their topics, with remedies. It returns "" if nothing.
+// Left describes what the mappings still fail to read on their topics, with remedies. It returns "" if they read
+// everything.
 func (h Folder) Left(messages []recording.Message) (string, error) {
 	lost, err := trial.Lost(h.Mappings, messages)
 	if err != nil || len(h.Mappings) == 0 {
@@ -45,7 +46,7 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 				undeclared = append(undeclared, h.undeclared(b, streams[strings.ToLower(b.Schema.Name)], undeclared)...)
 			} else if isRefused && readings == 0 && !topics[m.Topic] {
 				list := &refused
-				// a message with one value is refused with it
+				// A message with a single value is rejected whole if that value has the wrong type.
 				if decode.Reason(b.Cols[3].Datum(0).S) == decode.WrongType && !h.isUnexpectedDocument(&m) {
 					list = &misfits
 				}
@@ -60,7 +61,7 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 	for _, f := range d.Faults(0) {
 		before := len(lost)
 		lost = slices.DeleteFunc(lost, func(l model.Loss) bool { return !f.Expected() && h.reads(&f, l.Key) })
-		if len(f.Examples) == 0 { // no device is wrong
+		if len(f.Examples) == 0 { // without an example, no device is at fault
 			continue
 		}
 
@@ -103,7 +104,7 @@ const rejectedAdvice = "To store them:\n" +
 func (h Folder) isUnexpectedDocument(m *recording.Message) bool {
 	format := formatOf(m)
 	return (format == "json" || format == "xml") && !slices.ContainsFunc(h.Mappings, func(o decode.Mapping) bool {
-		topics, _ := decode.ParseTopics([]string{o.Topic}) // the decoder has taken it
+		topics, _ := decode.ParseTopics([]string{o.Topic}) // the decoder has validated it
 		return o.Format == format && topics.Has(m.Topic)
 	})
 }
@@ -118,7 +119,7 @@ func (h Folder) reads(f *decode.Fault, key string) bool {
 	})
 }
 
-// undeclared lists the columns of readings that their stream lacks, unless they are listed already.
+// undeclared lists the columns of a batch that its stream does not declare, except those already in have.
 func (h Folder) undeclared(b *column.Batch, stream *sql.CreateStream, have []string) (out []string) {
 	if stream == nil {
 		return nil

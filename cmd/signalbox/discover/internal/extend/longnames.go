@@ -17,7 +17,7 @@ import (
 // A Zigbee2MQTT device name may contain slashes, so that the existing mappings miss it. It gets copies of them, and
 // thereby the same streams and alerts as other devices.
 
-// withLongerNames adds these copies, and returns the other messages.
+// withLongerNames adds these copies to moves, and returns the other messages.
 func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) (rest []recording.Message) {
 	copies := map[string][]*model.Draft{} // by topic
 	for i := range fresh {
@@ -28,7 +28,8 @@ func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) 
 			if slices.ContainsFunc(heard, func(m recording.Message) bool {
 				return m.Topic == model.TopicPattern(levels[:at])
 			}) {
-				copies[topic] = nil // hall/{device} would take the commands to a device that is called hall
+				// The pattern hall/{device} would match the commands to a device that is called hall.
+				copies[topic] = nil
 			}
 			for _, c := range copies[topic] {
 				moves.tables = append(moves.tables, c)

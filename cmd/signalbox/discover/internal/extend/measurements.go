@@ -56,7 +56,7 @@ func (h Folder) Measurements(messages []recording.Message, opt infer.Options) (*
 		return nil, err
 	}
 
-	f.Drafts, f.Guesses = nil, nil // the mappings are there
+	f.Drafts, f.Guesses = nil, nil // the mappings already exist
 	f.Streams = slices.DeleteFunc(f.Streams, func(s *model.Stream) bool {
 		return streams[strings.ToLower(s.Name)] != nil || slices.Contains(h.LeftOut, s.Name)
 	})

@@ -20,8 +20,8 @@ import (
 	"signalbox/edge/recording"
 )
 
-// Moves are devices that send the messages of an old mapping on a new topic or in a new format, and fields that have
-// a new name.
+// Moves holds the changes to existing streams: mappings for devices that have moved to a new topic or format, and
+// fields that were renamed.
 type Moves struct {
 	tables  []*model.Draft
 	renames []rename
@@ -43,7 +43,7 @@ func (h Folder) With(m Moves) Folder {
 	return h
 }
 
-// Some reports that a device has moved, or that a column is to read a new name.
+// Some reports whether any device has moved or any field was renamed.
 func (m Moves) Some() bool { return len(m.tables)+len(m.renames) > 0 }
 
 // Moved finds moved devices in fresh and returns the remaining messages. heard holds the messages of mapped topics.
@@ -198,7 +198,8 @@ func (h Folder) bestCopy(moves *Moves, t *model.Draft, before [][]recording.Mess
 		}
 
 		both, _ := h.concurrentTopics(moves, c, before)
-		if both != "" && !slices.Contains(wordsOf(topic), lastWord(c.Base.Topic)) { // oven/1 is not freezer/1
+		// A name that is active on both topics belongs to two devices if their kinds differ: oven/1 is not freezer/1.
+		if both != "" && !slices.Contains(wordsOf(topic), lastWord(c.Base.Topic)) {
 			continue
 		}
 
@@ -212,7 +213,7 @@ func (h Folder) bestCopy(moves *Moves, t *model.Draft, before [][]recording.Mess
 	return best, false
 }
 
-// isOneValue reports a mapping of a single value, which only the topic names.
+// isOneValue reports a mapping whose payload is a single value, which only the topic names.
 func isOneValue(m *decode.Mapping) bool { return m.Format == "text" || m.Format == "bytes" }
 
 // copyAll copies all mappings of old's topic to the draft's topic, and adds the draft's topics to own.
@@ -243,7 +244,8 @@ func (moves *Moves) isDecided(t *model.Draft) bool {
 // maxGateways limits the gateways that get a prompt each. More are treated as the sites of a fleet.
 const maxGateways = 8
 
-// byGateway splits a draft by the first of several variable levels, which becomes fixed: gw2 looks like a device name.
+// byGateway splits a draft by the first of several variable levels, which becomes fixed in each part. Inference makes
+// that level variable because a gateway such as gw2 looks like a device name.
 func byGateway(t *model.Draft) (out []*model.Draft) {
 	at := slices.IndexFunc(t.Levels, func(l model.Level) bool { return l.Variable })
 	if len(t.Levels)-len(wordsOf(model.TopicPattern(t.Levels))) < 2 || t.Levels[at].UserSet {
@@ -276,7 +278,7 @@ func byGateway(t *model.Draft) (out []*model.Draft) {
 func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions) bool {
 	switch {
 	case sure:
-	case opt.Ask == nil: // an oven may send what a freezer sends
+	case opt.Ask == nil: // never merge unasked, because an oven may send the same fields as a freezer
 		moves.Notes = append(moves.Notes,
 			fmt.Sprintf("%s. The readings go into a new stream, which your existing alerts do not cover. "+
 				"To merge them into stream `%s` instead: 1) undo the changes to %s and delete the new files, both "+
@@ -322,12 +324,14 @@ func copyOf(old *decode.Mapping, t *model.Draft) *model.Draft {
 	out := &model.Draft{Group: &g, Rows: old.Rows, Stream: old.Stream, Time: old.Time, Addition: model.Addition{Base: old}}
 	for _, c := range old.Columns {
 		c.Type = cmp.Or(strings.ToUpper(c.Type), "STRING")
-		out.Columns = append(out.Columns, model.Column{Column: c, Stats: &payload.Stats{Count: 1}}) // without a comment on values
+		// These placeholder statistics keep a comment about the values out of the mapping.
+		out.Columns = append(out.Columns, model.Column{Column: c, Stats: &payload.Stats{Count: 1}})
 	}
 	return out
 }
 
-// pinLevels fixes each level that is fixed in the old topic and constant in the messages, such as a new gateway's name.
+// pinLevels turns variable levels into fixed ones if they are fixed in the old topic and constant in the messages, as a
+// new gateway's name is. names is the number of variable levels in the old topic.
 func pinLevels(t *model.Draft, levels, old []model.Level, names int) {
 	if len(levels) != len(old) || len(levels)-len(wordsOf(model.TopicPattern(levels))) <= names {
 		return
@@ -342,8 +346,8 @@ func pinLevels(t *model.Draft, levels, old []model.Level, names int) {
 	}
 }
 
-// verifiedCopy returns copyOf if it reads the draft's messages and fills every column, or else nil. Only a version
-// update may add or drop fields; TimeReason then lists the empty columns.
+// verifiedCopy returns the result of copyOf if it reads the draft's messages and fills every column, or else nil. Only
+// a version update may add or drop fields. TimeReason then lists the empty columns.
 func (h Folder) verifiedCopy(old *decode.Mapping, t *model.Draft, opt AddOptions) *model.Draft {
 	c := copyOf(old, t)
 	named := old.Stream != "" && t.Stream != ""

@@ -40,7 +40,7 @@ type Folder struct {
 	LeftOut     []string // fields that the user has excluded
 }
 
-// NewFields finds mappings for the fields that no column reads. It returns nil if there are none that it can add.
+// NewFields plans mappings for the fields that no column reads. It returns nil if there are none that it can add.
 func (h Folder) NewFields(messages []recording.Message, opt infer.Options) (*infer.Plan, error) {
 	keys := model.StreamKeys(h.Files)
 	a := infer.NewPass(opt)
@@ -136,7 +136,8 @@ func (h Folder) eachUnread(messages []recording.Message,
 		}
 
 		for _, v := range h.views(h.Mappings[i].Topic) {
-			var taken []string // a new mapping reads its field in messages of all kinds
+			// A new mapping reads its field in messages of all kinds, so each path is visited only once.
+			var taken []string
 			kinds, lists := h.kinds(v, v.withoutDocuments(list))
 			for j, old := range kinds {
 				samples := samplesOf(old.Mapping, lists[j], schema)
@@ -153,8 +154,8 @@ func (h Folder) eachUnread(messages []recording.Message,
 	return nil
 }
 
-// kinds gives each message of a view to the first mapping that reads it: kinds of devices may share a topic, each
-// with its own key.
+// kinds assigns each message of a view to the first mapping that reads it. Several kinds of devices may share a topic,
+// each with its own key.
 func (h Folder) kinds(v view, messages []recording.Message) (kinds []view, lists [][]recording.Message) {
 	d, _ := decode.New(h.Mappings) // validated by trial.Lost
 	kinds = []view{v}
@@ -193,7 +194,7 @@ func Received(m *recording.Message) decode.Message {
 		Received: cmp.Or(m.At, time.Now()).UnixNano(), Unsure: true}
 }
 
-// byMapping gives each message to the first mapping that has its topic.
+// byMapping assigns each message to the first mapping that matches its topic. The result is indexed like the mappings.
 func (h Folder) byMapping(messages []recording.Message) [][]recording.Message {
 	out := make([][]recording.Message, len(h.Mappings))
 	topicSet := topics.TopicsOfEach(h.Mappings)
@@ -274,7 +275,7 @@ func fieldDrafts(a *infer.Pass, old *decode.Mapping, keys []decode.Column, sampl
 			}
 			c.Required = guard && (m.Shaped || len(t.Columns) == 0)
 
-			// an old column may read two fields
+			// Two new fields may belong to one existing column that reads both.
 			if !slices.ContainsFunc(t.Columns, func(o model.Column) bool { return o.Name == c.Name }) {
 				t.Columns = append(t.Columns, c)
 			}
@@ -302,7 +303,7 @@ func inheritKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
 
 	if tried, err := trial.Decode([]decode.Mapping{m}, pivot.Messages(t), a.Now, func(string) bool {
 		return false
-	}, nil); err == nil { // check says what is wrong
+	}, nil); err == nil { // the later trial run reports errors
 		if slices.ContainsFunc(tried.Faults, func(f decode.Fault) bool { return f.Reason == decode.NoTime }) {
 			t.Time = decode.Time{From: "received"}
 		}
@@ -315,7 +316,8 @@ func inheritKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
 		}
 	}
 
-	if len(key) == 0 && len(keys) > 0 { // other devices, whose key is still to be found
+	// These are other devices, whose key is still to be inferred.
+	if len(key) == 0 && len(keys) > 0 {
 		return
 	}
 	slices.Sort(key)

@@ -17,7 +17,7 @@ import (
 
 // A measurement name that no `when` selects is treated like an unread field: it gets a column in an additional stream.
 
-// newNames makes the mappings for such names.
+// newNames returns the drafts for such names.
 func (h Folder) newNames(a *infer.Pass, messages []recording.Message,
 	keys map[string][]string) (out []*model.Draft, err error) {
 	for i, list := range h.byMapping(messages) {
@@ -97,7 +97,7 @@ func (h Folder) draftForNames(a *infer.Pass, old *decode.Mapping, messages []rec
 
 	wide := pivot.ColumnsFor(s, e, list, of, by, false)
 	wide = wide[:min(len(wide), max(0, vocab.MaxColumns-len(s.Columns)))]
-	if len(wide) == 0 { // the next run takes the others
+	if len(wide) == 0 { // a later run adds the others
 		return nil, nil
 	}
 	for i := range wide {

@@ -25,7 +25,8 @@ import (
 // After an update or a change of vendor, a device may use another format on an existing topic. It gets a fallback
 // mapping, which receives only what the others reject.
 
-// Reformatted finds such messages. Those with the values of an old stream fill that, and the rest is returned.
+// Reformatted finds such messages. Those that have the values of an existing stream get a mapping into it, which is
+// added to moves. The others are returned.
 func (h Folder) Reformatted(moves Moves, heard []recording.Message,
 	opt AddOptions) (_ Moves, rest []recording.Message, err error) {
 	keys := model.StreamKeys(h.Files)
@@ -46,7 +47,9 @@ func (h Folder) Reformatted(moves Moves, heard []recording.Message,
 			usable := err == nil && (slices.ContainsFunc(f.Drafts, hasReadings) || h.readsJSONAsText(old.Topic, &other[0]))
 			isTaken := func(name string) bool { return slices.Contains(opt.Taken, name) }
 			if !usable || slices.ContainsFunc(f.StreamNames(), isTaken) {
-				continue // Left reports them. Line protocol named like an existing stream would enter it unnoticed
+				// Left reports these messages. Line protocol that is named like an existing stream is skipped, because
+				// it would enter that stream unnoticed.
+				continue
 			}
 
 			first := f.Drafts[0]
@@ -109,9 +112,11 @@ func sendsValuesOf(t *model.Draft, old *decode.Mapping) string {
 		t.Mapping().Format)
 }
 
-// otherFormats lists, for each format that no mapping of a topic has, the messages that are refused.
+// otherFormats returns the rejected messages of a topic, grouped by format. It skips the formats that a mapping of the
+// topic already has.
 func (h Folder) otherFormats(d *decode.Decoder, topic string, messages []recording.Message) (out [][]recording.Message) {
-	if topics.IsShared(topic) { // a mapping for the plain topic would get the messages of the other agents, too
+	// For a shared subscription, a mapping of the plain topic would also get the messages of the other agents.
+	if topics.IsShared(topic) {
 		return nil
 	}
 	var formats []string
@@ -166,7 +171,8 @@ func formatOf(m *recording.Message) string {
 	return cmp.Or(how.Packed, how.Name)
 }
 
-// mayResemble reports a format that a mapping's corrupt messages may appear to have: CSV cut to one value is text.
+// mayResemble reports whether corrupt messages of a mapping may appear to have the given format. For example, CSV that
+// is cut to one value looks like text.
 func mayResemble(m *decode.Mapping, format string) bool {
 	switch m.Format {
 	case "csv", "pairs", model.NMEA, "line_protocol", "":
@@ -233,7 +239,8 @@ func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Dr
 		now := free[at]
 		calculated := model.Calculation(now.Column) != model.AsSent || model.Calculation(c) != model.AsSent
 		now.ScaleGuessed = !sure || calculated || now.Unit != c.Unit
-		if model.Calculation(c) != model.AsSent && (c.Divide == 0 || now.Stats.Integers) { // tenths may have become a fraction
+		// Keep the old divisor only for integers, because the new format may send a fraction instead of tenths.
+		if model.Calculation(c) != model.AsSent && (c.Divide == 0 || now.Stats.Integers) {
 			now.Signed = c.Signed
 			now.Divide = c.Divide
 			now.Plus = c.Plus
@@ -273,7 +280,8 @@ func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Dr
 	return out
 }
 
-// successor returns the index of the column that replaces old, or -1. sure means it has the same name or needs none.
+// successor returns the index of the column in list that replaces old, or -1. sure means that it has the same name or
+// path, or that it is a generic value in place of a bare payload.
 func successor(old decode.Column, list []model.Column) (at int, sure bool) {
 	for n, is := range []func(model.Column) bool{
 		func(c model.Column) bool { return (c.Name == old.Name && c.From != "$") || c.From == old.From },
@@ -316,16 +324,18 @@ func (moves *Moves) confirm(t *model.Draft, old *decode.Mapping, heard []recordi
 		return false
 	}
 
-	before, _ := trial.Decode([]decode.Mapping{*old}, heard, opt.Now, func(string) bool { return false }, nil) // it is valid
+	// The old mapping is valid, so there is no error.
+	before, _ := trial.Decode([]decode.Mapping{*old}, heard, opt.Now, func(string) bool { return false }, nil)
 	for i, c := range t.Columns {
-		if c.ScaleGuessed || (c.Type == "DOUBLE" && len(before.Batches) == 0) { // no old device shows the size of its numbers
+		// Without readings from an old device, the scale of a number cannot be compared.
+		if c.ScaleGuessed || (c.Type == "DOUBLE" && len(before.Batches) == 0) {
 			t.TimeReason += fmt.Sprintf(", but their field `%s` (e.g. %[3]s) may differ in meaning or unit from the "+
 				"column `%[2]s`",
 				prose.Clean(c.From, 60), c.Name, prose.Clean(valuesOf(tried, i+1).First(), 30))
 		}
 	}
 
-	if t.TimeReason == "" { // so it has each of the old columns
+	if t.TimeReason == "" { // no caveat, so t has all the old columns, in order
 		t.TimeReason = scaleCaveat(t, old, heard, opt)
 	}
 	return moves.confirmStream(sendsValuesOf(t, old)+t.TimeReason, t.Stream, t.TimeReason == "", opt)

@@ -31,7 +31,8 @@ type oldColumn struct {
 	of *decode.Mapping
 }
 
-// Renamed finds fields that may replace those of existing columns, and prompts. Without a terminal it suggests the edit.
+// Renamed finds new fields that may replace those of existing columns, and asks the user about each. Without a
+// terminal, it suggests the edit in a note.
 func (h Folder) Renamed(moves Moves, messages []recording.Message, opt AddOptions) (Moves, error) {
 	h = h.With(moves)
 	keys := model.StreamKeys(h.Files)
@@ -44,10 +45,13 @@ func (h Folder) Renamed(moves Moves, messages []recording.Message, opt AddOption
 
 			for i, m := range fields {
 				if at := replaced[i]; at.Column != nil && !slices.Contains(replaced[:i], at) &&
-					!slices.Contains(replaced[i+1:], at) { // two are new ones
+					!slices.Contains(replaced[i+1:], at) {
+					// This is the only field that matches the column. If two match, both are treated as new.
 					key := isKey(slices.Concat(keys[strings.ToLower(at.of.Stream)], traits.NameColumns(at.of)), *at.Column)
 					moves.Ask(at.of, *at.Column, m, key, opt)
-					for _, o := range fields { // without their key, nobody knows whose they are
+					// Leave out the fields that only occur with a renamed key, because their device is unknown without
+					// it.
+					for _, o := range fields {
 						if key && opt.Ask == nil && !slices.ContainsFunc(o.In, func(i int) bool {
 							_, has := slices.BinarySearch(m.In, i)
 							return !has
@@ -102,7 +106,7 @@ func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField
 	}
 }
 
-// sameAs words the condition under which a value may go into the column.
+// sameAs returns a phrase for the condition under which a new value may go into the column.
 func sameAs(c decode.Column) string {
 	if c.UnitFrom != "" {
 		return "the same data under a new name, with its unit still in field " + prose.Clean(c.UnitFrom, 60)
@@ -118,7 +122,8 @@ func sameAs(c decode.Column) string {
 
 func (moves *Moves) rename(r rename) {
 	moves.renames = append(moves.renames, r)
-	for _, t := range moves.tables { // which are not in the file yet
+	// Also rename the column in the drafts that are not in the file yet.
+	for _, t := range moves.tables {
 		if i := slices.IndexFunc(t.Columns, func(o model.Column) bool { return o.Name == r.column }); i >= 0 &&
 			model.TopicPattern(t.Levels) == r.topic && t.Stream == r.stream {
 			t.Columns[i].From = r.now
@@ -139,7 +144,7 @@ func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample,
 		h.notePaths(has, old, rowsWith(m, samples[i].Docs), m.From[:1])
 	}
 
-	var mappings []*decode.Mapping // in file order: the first has the user's thresholds
+	var mappings []*decode.Mapping // in file order, because the first has the user's thresholds
 	for i := range h.Mappings {
 		if o := &h.Mappings[i]; sameInput(o, old.Mapping) {
 			mappings = append(mappings, o)
@@ -178,7 +183,8 @@ func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample,
 		}
 	}
 
-	if len(gone) != 1 || (m.Stats.Bools == m.Stats.Count && gone[0].Kind() == column.Double) { // yes and no would not fit it
+	// There must be exactly one absent column, and booleans do not fit a numeric one.
+	if len(gone) != 1 || (m.Stats.Bools == m.Stats.Count && gone[0].Kind() == column.Double) {
 		return oldColumn{}
 	}
 	isText := func(o *traits.NewField) bool { return o.Stats.ColumnType("") == "STRING" }
@@ -199,7 +205,7 @@ func sameWords(column string, names []string) float64 {
 	return 0
 }
 
-// notePaths adds the paths of the values of some rows.
+// notePaths adds the paths of the values in rows to has.
 func (h Folder) notePaths(has map[string]bool, old view, rows []decode.Value, root string) {
 	eachField(rows, root, nil, func(v decode.Value, path string, _ []string) {
 		has[path] = has[path] || v.Kind != decode.Object
@@ -207,8 +213,8 @@ func (h Folder) notePaths(has map[string]bool, old view, rows []decode.Value, ro
 	})
 }
 
-// similarity scores, from 0 to 1, how well the paths in has match the messages that still fill a column: a mixer has
-// not lost a boiler's temperature. A column that nothing fills scores 1.
+// similarity scores, from 0 to 1, how well the paths in has match those of the messages that still fill a column. This
+// keeps a mixer from being taken for a boiler that has lost its temperature. A column that nothing fills scores 1.
 func (h Folder) similarity(old view, column []string, has map[string]bool, samples []payload.Sample) float64 {
 	beside := map[string]bool{}
 	for _, s := range samples {

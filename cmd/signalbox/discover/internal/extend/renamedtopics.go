@@ -50,7 +50,8 @@ func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []rec
 		if c == nil ||
 			(!alike && slices.ContainsFunc(tables, func(o *model.Draft) bool {
 				return o != t && firstName(o) == firstName(t)
-			})) { // two are new ones
+			})) {
+			// If a device has two new topics, neither is assumed to be a rename.
 			continue
 		}
 

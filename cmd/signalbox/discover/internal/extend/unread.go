@@ -31,7 +31,8 @@ func valueIfAbsent(m *traits.NewField, samples []payload.Sample) string {
 		eachField(samples[i].Docs, "", nil, func(_ decode.Value, path string, _ []string) { beside[path] = true })
 	}
 
-	otherKind := func(s payload.Sample) bool { // a heartbeat would end it
+	// A message of another kind, such as a heartbeat, would wrongly end the alarm.
+	otherKind := func(s payload.Sample) bool {
 		return topics[s.Topic] && slices.ContainsFunc(s.Docs[0].Members, func(v decode.Value) bool {
 			return !beside[payload.PathStep(v.Key)]
 		})
@@ -85,7 +86,8 @@ func (h Folder) viewsBeside(first *decode.Mapping) []view {
 		}
 	}
 
-	if whole.Mapping == nil { // derive it from the columns outside the rows
+	// If all mappings have rows, derive the whole view from the columns outside the rows.
+	if whole.Mapping == nil {
 		m := *out[0].Mapping
 		m.Rows, m.Columns = "",
 			slices.DeleteFunc(slices.Clone(m.Columns), func(c decode.Column) bool { return inRow.MatchString(c.From) })
@@ -120,8 +122,8 @@ func (v view) filtersOut(o *decode.Value, path string) bool {
 	})
 }
 
-// hasOwnMeasurement reports readings with more than housekeeping values: a plug has a link quality, just like the
-// thermometers on its topic.
+// hasOwnMeasurement reports whether a batch has more than housekeeping values. Those prove nothing: a plug has a link
+// quality, just like the thermometers on its topic.
 func (h Folder) hasOwnMeasurement(b *column.Batch) bool {
 	own := false
 	for _, m := range h.Mappings {
@@ -147,7 +149,8 @@ func (h Folder) hasOwnMeasurement(b *column.Batch) bool {
 	return !own && b.Schema.Name != decode.RejectedStream
 }
 
-// samplesOf parses messages as a mapping with named fields does. If it has rows, each row is a document.
+// samplesOf parses messages as mapping m does. If m has rows, each row is a document. It returns nil for a format
+// without named fields.
 func samplesOf(m *decode.Mapping, messages []recording.Message, schema *sample.Schema) (out []payload.Sample) {
 	how := payload.Format{Name: m.Format, Separator: m.Separator, Encoding: m.Encoding}
 	if slices.Contains([]string{"cbor", "msgpack", "xml", "senml", model.NMEA, "protobuf", "sparkplug"}, m.Format) {
@@ -199,7 +202,7 @@ func rowsIn(d *decode.Decoder, m *recording.Message) (out []decode.Value) {
 	return out
 }
 
-// unread finds the fields that are lost: alone, or because their message is refused.
+// unread finds the fields that no column reads, including those of messages that are rejected whole.
 func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []*traits.NewField {
 	d, _ := decode.New(h.Mappings) // validated by trial.Lost
 	root := "$"
@@ -251,7 +254,8 @@ func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []
 				lostArray := fresh && isLost
 				if fresh && needsJSONColumn(v) {
 					note(v, "json("+path+")", names, isLost)
-				} else if wantedArray && (lostArray || h.hasPath(old, path+"[0]", " ")) { // a mapped array may have grown
+				} else if wantedArray && (lostArray || h.hasPath(old, path+"[0]", " ")) {
+					// A mapped array may have grown, so check each of its elements.
 					for i, element := range v.Members[:min(len(v.Members), payload.MaxPositions)] {
 						if element.Kind < decode.Array {
 							note(element, fmt.Sprintf("%s[%d]", path, i), []string{fmt.Sprintf("%s_%d", v.Key, i+1)}, true)
