@@ -97,16 +97,16 @@ const (
 )
 
 // Cards returns a card for each stream.
-func (f *Plan) Cards() (cards []Card, err error) {
-	for _, s := range f.Streams {
+func (plan *Plan) Cards() (cards []Card, err error) {
+	for _, s := range plan.Streams {
 		c, names := Card{Stream: s.Name}, CardColumns(s)
-		if c.TotalRows, err = check.RowCount(f.Engine, s); err != nil {
+		if c.TotalRows, err = check.RowCount(plan.Engine, s); err != nil {
 			return nil, err
 		}
 
 		query := fmt.Sprintf("SELECT %s FROM %s ORDER BY 1 LIMIT %d",
 			prose.QuoteNames(names), sql.QuoteName(s.Name+model.NowTable), shownRows)
-		if c.Rows, err = f.Engine.Query(query); err != nil {
+		if c.Rows, err = plan.Engine.Query(query); err != nil {
 			return nil, err
 		}
 
@@ -116,8 +116,9 @@ func (f *Plan) Cards() (cards []Card, err error) {
 			}
 		}
 
-		c.Findings = f.findingsWhere(func(found model.Finding) bool { return found.Stream == s.Name })
-		c.Decisions = []Decision{f.deviceDecision(s, &c), timeDecision(s, &c), f.unitsDecision(s, &c), SilenceDecision(s)}
+		c.Findings = plan.findingsWhere(func(found model.Finding) bool { return found.Stream == s.Name })
+		c.Decisions = []Decision{plan.deviceDecision(s, &c), timeDecision(s, &c), plan.unitsDecision(s, &c),
+			SilenceDecision(s)}
 		cards = append(cards, c)
 	}
 
@@ -125,8 +126,8 @@ func (f *Plan) Cards() (cards []Card, err error) {
 }
 
 // findingsWhere selects findings, and makes their messages safe to print.
-func (f *Plan) findingsWhere(keep func(model.Finding) bool) (out []model.Finding) {
-	for _, found := range f.Findings {
+func (plan *Plan) findingsWhere(keep func(model.Finding) bool) (out []model.Finding) {
+	for _, found := range plan.Findings {
 		if keep(found) {
 			found.Message = prose.Clean(found.Message, maxFindingLength)
 			out = append(out, found)
@@ -135,18 +136,18 @@ func (f *Plan) findingsWhere(keep func(model.Finding) bool) (out []model.Finding
 	return out
 }
 
-func (f *Plan) deviceDecision(s *model.Stream, c *Card) Decision {
+func (plan *Plan) deviceDecision(s *model.Stream, c *Card) Decision {
 	d := Decision{Subject: "Device", Value: "all messages are treated as coming from one device",
 		Reasons: []string{"no device ID was found in the topics or payloads"}}
 	if key := s.Keys(); len(key) > 0 {
 		d.Value = fmt.Sprintf("identified by %s, e.g. %s", prose.Columns(key), exampleDevices(c, len(key)))
 		d.Reasons = keyReasons(s)
 	}
-	if _, ok := f.Options.Keys[s.Name]; ok {
+	if _, ok := plan.Options.Keys[s.Name]; ok {
 		d.Reasons = []string{setByUser}
 	}
 
-	for _, g := range f.Guesses {
+	for _, g := range plan.Guesses {
 		if g.Stream == s.Name || slices.ContainsFunc(g.Also, func(o model.Guess) bool { return o.Stream == s.Name }) {
 			d.offer(prose.Clean(describeGuess(g), maxFindingLength), g.Overrides()...)
 		}
@@ -252,14 +253,14 @@ func timeDecision(s *model.Stream, c *Card) Decision {
 	return d
 }
 
-func (f *Plan) unitsDecision(s *model.Stream, c *Card) Decision {
+func (plan *Plan) unitsDecision(s *model.Stream, c *Card) Decision {
 	d := Decision{Subject: "Units"}
 	var list []string
 	columns := map[string][]string{}   // by conversion
 	explained := map[string][]string{} // by reason
 
 	for i := range s.Columns {
-		if how := conversion(&s.Columns[i]); how != "" {
+		if how := describeConversion(&s.Columns[i]); how != "" {
 			if columns[how] == nil {
 				list = append(list, how)
 			}
@@ -289,8 +290,8 @@ func (f *Plan) unitsDecision(s *model.Stream, c *Card) Decision {
 
 	d.offerFixes(c.Findings, model.ScaleUnknown, model.NumberFormat, model.NoValueMarker, model.NumbersInText,
 		model.UndecodedBytes, model.StaleValue)
-	d.observe(unscaledIntegers, f.Integers[s.Name])
-	d.observe(ConstantNumbers, f.Constants[s.Name])
+	d.addObservations(unscaledIntegers, plan.Integers[s.Name])
+	d.addObservations(ConstantNumbers, plan.Constants[s.Name])
 	return d
 }
 
@@ -299,8 +300,8 @@ const (
 	ConstantNumbers  = "check whether these constant or outlying values are error codes"
 )
 
-// observe lists numbers that are stored as sent, and offers a setting for the first of them.
-func (d *Decision) observe(label string, list []check.Observation) {
+// addObservations lists numbers that are stored as sent, and offers a setting for the first of them.
+func (d *Decision) addObservations(label string, list []check.Observation) {
 	if len(list) == 0 {
 		return
 	}
@@ -322,8 +323,8 @@ func Observed(list []check.Observation) string {
 	return prose.Join(list, func(o check.Observation) string { return prose.Clean(o.Text, maxCardText) })
 }
 
-// conversion describes the scale and the unit of a column. It is empty if there are none.
-func conversion(c *model.Column) string {
+// describeConversion describes the scale and the unit of a column. It is empty if there are none.
+func describeConversion(c *model.Column) string {
 	var steps []string
 	if c.Divide != 0 {
 		steps = append(steps, "divided by "+prose.Number(c.Divide))

@@ -16,9 +16,9 @@ import (
 
 // Existing mappings are evidence for the structure of new topics next to theirs.
 
-// kindsBeside infers device patterns for sibling kinds: given shop/freezer/{freezer}, shop/oven/O1 is a kind followed
-// by a device.
-func kindsBeside(old []decode.Mapping, messages []recording.Message) (out []model.Devices) {
+// siblingKindPatterns infers device patterns for sibling kinds: given shop/freezer/{freezer}, shop/oven/O1 is a kind
+// followed by a device.
+func siblingKindPatterns(old []decode.Mapping, messages []recording.Message) (out []model.Devices) {
 	below := map[string][]*recording.Message{} // by kind
 	for _, m := range old {
 		before, name, _ := strings.Cut(m.Topic, "/{")
@@ -60,7 +60,7 @@ func kindsBeside(old []decode.Mapping, messages []recording.Message) (out []mode
 		alone := !strings.Contains(name, "/") && !slices.ContainsFunc(list, func(m *recording.Message) bool {
 			return m.Topic != list[0].Topic
 		})
-		if alone && isMultiValueObject(list[0].Payload) && isChosenName(name) {
+		if alone && isMultiValueObject(list[0].Payload) && isUserGivenName(name) {
 			kind += "/{device}" // the first device of its kind
 		}
 		out = append(out, model.Devices(kind))
@@ -73,8 +73,8 @@ func isCommonLevel(level string) bool {
 	return vocab.IsKnownWord(level) || vocab.VagueLevel.MatchString(level)
 }
 
-// isChosenName reports a topic level that is neither an ID nor a word of the vocabulary.
-func isChosenName(level string) bool {
+// isUserGivenName reports a topic level that is neither an ID nor a word of the vocabulary.
+func isUserGivenName(level string) bool {
 	node := &topics.Node{Level: model.Level{Text: level}}
 	return !vocab.IsID(level) && !isCommonLevel(level) && !node.IsOfProgram()
 }
@@ -95,9 +95,9 @@ func haveSameFields(x, y *recording.Message) bool {
 	return share >= minFieldSimilarity
 }
 
-// devicesBeside applies the device level of an existing mapping to new topics that have the same fixed level after
-// it, or a known device name: lock/back/door/state beside lock/{device}/door/bolt.
-func devicesBeside(old []decode.Mapping, known, messages []recording.Message) (out []model.Devices) {
+// knownDevicePatterns applies the device level of an existing mapping to new topics that have the same fixed level
+// after it, or a known device name: lock/back/door/state beside lock/{device}/door/bolt.
+func knownDevicePatterns(old []decode.Mapping, known, messages []recording.Message) (out []model.Devices) {
 	for _, m := range old {
 		parts := strings.Split(m.Topic, "/")
 		last := len(parts) - 1

@@ -10,8 +10,8 @@ import (
 )
 
 // Products lists the profiles that matched.
-func (f *Plan) Products() (names []string) {
-	for _, t := range f.Drafts {
+func (plan *Plan) Products() (names []string) {
+	for _, t := range plan.Drafts {
 		if t.Profile != nil {
 			names = append(names, t.Profile.Name)
 		}
@@ -24,35 +24,35 @@ func (f *Plan) Products() (names []string) {
 }
 
 // Remainder describes what is on no card: lost values, unread topics, and findings that belong to no stream.
-func (f *Plan) Remainder() string {
-	streams := f.StreamNames()
-	return f.problems(func(found model.Finding) bool { return !slices.Contains(streams, found.Stream) })
+func (plan *Plan) Remainder() string {
+	streams := plan.StreamNames()
+	return plan.describeProblems(func(found model.Finding) bool { return !slices.Contains(streams, found.Stream) })
 }
 
 // Explain describes every finding, guess and observation, and what was not read.
-func (f *Plan) Explain() string {
+func (plan *Plan) Explain() string {
 	var guesses, numbers []string
-	for _, g := range f.Guesses {
+	for _, g := range plan.Guesses {
 		guesses = append(guesses, prose.Clean(g.String(), maxFindingLength))
 	}
 
-	for _, s := range f.Streams {
-		if list := f.Integers[s.Name]; list != nil {
+	for _, s := range plan.Streams {
+		if list := plan.Integers[s.Name]; list != nil {
 			numbers = append(numbers, "stream "+prose.Name(s.Name)+": "+unscaledIntegers+": "+Observed(list))
 		}
-		if list := f.Constants[s.Name]; list != nil {
+		if list := plan.Constants[s.Name]; list != nil {
 			numbers = append(numbers, "stream "+prose.Name(s.Name)+": "+ConstantNumbers+": "+Observed(list))
 		}
 	}
 
-	return f.problems(func(model.Finding) bool { return true }) + section("Devices were identified by guessing. "+
+	return plan.describeProblems(func(model.Finding) bool { return true }) + section("Devices were identified by guessing. "+
 		"If a guess is wrong, run discover again with the option shown", guesses) +
 		section("Stored as sent", numbers)
 }
 
-func (f *Plan) problems(keep func(model.Finding) bool) string {
+func (plan *Plan) describeProblems(keep func(model.Finding) bool) string {
 	var lost, others, skipped []string
-	for _, l := range f.Losses {
+	for _, l := range plan.Losses {
 		line := fmt.Sprintf("[%s] %s", model.ValueLost, l)
 		if l.Key != model.WholeMessage {
 			line += " is not stored in any column. If you need it, add a column to edge.yaml and pipeline.sql"
@@ -60,11 +60,11 @@ func (f *Plan) problems(keep func(model.Finding) bool) string {
 		lost = append(lost, line)
 	}
 
-	for _, found := range f.findingsWhere(keep) {
+	for _, found := range plan.findingsWhere(keep) {
 		others = append(others, fmt.Sprintf("[%s] %s", found.Check, found.Message))
 	}
 
-	for _, u := range f.Unread {
+	for _, u := range plan.Unread {
 		skipped = append(skipped,
 			fmt.Sprintf("topic `%s` (%s): %s", prose.Clean(u.Topic, 80), prose.Count(u.Messages, "message"),
 				prose.Clean(u.Why, prose.MaxListLength)))

@@ -45,7 +45,7 @@ func Edited(folder string) (out []string) {
 }
 
 // Write writes each file atomically, including the password if there is one.
-func (f *Plan) Write(folder, password string) error {
+func (plan *Plan) Write(folder, password string) error {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (f *Plan) Write(folder, password string) error {
 		}
 	}
 
-	files := f.Files()
+	files := plan.Files()
 	// Streams come first, so that a process watching the folder sees them before their mappings.
 	for _, name := range []string{"pipeline.sql", "rules.yaml", "page.yaml", "edge.yaml"} {
 		if err := atomicfile.Write(filepath.Join(folder, name), []byte(withSignature(name, files[name])),

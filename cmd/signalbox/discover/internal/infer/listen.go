@@ -75,10 +75,10 @@ const maxProgressMessages = 2000
 func (l *Listener) Streams() int {
 	messages := l.Messages()
 	names := map[string]bool{}
-	f := NewPlan(Options{})
+	plan := NewPlan(Options{})
 	messages = messages[:min(len(messages), maxProgressMessages)]
-	_ = f.draft(NewPass(Options{}), catalog.ResolveSparkplug(messages)) // only overrides can fail
-	for _, t := range f.Drafts {
+	_ = plan.draft(NewPass(Options{}), catalog.ResolveSparkplug(messages)) // only overrides can fail
+	for _, t := range plan.Drafts {
 		names[t.Stream] = true
 	}
 	return len(names)

@@ -84,32 +84,33 @@ func ParseOverrides(line string) (list []model.Override) {
 var settingStart = vocab.Compile(`^['"]?[^\s.=$@]+\.[^\s.=]+\.\w+=`)
 
 // With infers a new plan from the same messages and some more overrides.
-func (f *Plan) With(list ...model.Override) (*Plan, error) {
-	if f.Rerun == nil {
+func (plan *Plan) With(list ...model.Override) (*Plan, error) {
+	if plan.Rerun == nil {
 		return nil, errcode.Errorf(errcode.Invalid, "this stream cannot be corrected here: edit its files afterwards")
 	}
 
-	opt := f.Options
+	opt := plan.Options
 	for _, o := range list {
 		if err := opt.Add(o); err != nil {
 			return nil, err
 		}
 	}
 
-	next, err := f.Rerun(opt)
-	if err != nil && len(opt.Devices) > len(f.Options.Devices) && len(opt.Keys)+len(opt.Pivots)+len(opt.Settings) > 0 {
+	next, err := plan.Rerun(opt)
+	if err != nil && len(opt.Devices) > len(plan.Options.Devices) &&
+		len(opt.Keys)+len(opt.Pivots)+len(opt.Settings) > 0 {
 		err = fmt.Errorf("%w. --devices can rename streams and columns, so give it before other corrections of them", err)
 	}
 	return next, err
 }
 
 // Flags returns the overrides of a plan as command-line flags.
-func (f *Plan) Flags() []string { return f.Overrides }
+func (plan *Plan) Flags() []string { return plan.Overrides }
 
 // checkFormats refuses a --decode that had no effect.
-func (f *Plan) checkFormats() error {
-	for _, subject := range slices.Sorted(maps.Keys(f.Options.Formats)) {
-		name := f.Options.Formats[subject]
+func (plan *Plan) checkFormats() error {
+	for _, subject := range slices.Sorted(maps.Keys(plan.Options.Formats)) {
+		name := plan.Options.Formats[subject]
 		uses := func(t *model.Draft) bool {
 			if c := columnNamed(t, strings.TrimPrefix(subject, t.Stream+".")); c != nil &&
 				strings.HasPrefix(subject, t.Stream+".") {
@@ -122,7 +123,7 @@ func (f *Plan) checkFormats() error {
 			})
 		}
 
-		if !slices.ContainsFunc(f.Drafts, uses) {
+		if !slices.ContainsFunc(plan.Drafts, uses) {
 			return errcode.Errorf(errcode.Invalid, "%s: the topic or column before the = does not exist, or its data "+
 				"is not in the format after the =. Run discover without this flag to see the formats that fit",
 				model.Override{Flag: "--decode", Value: subject +

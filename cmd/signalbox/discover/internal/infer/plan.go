@@ -81,19 +81,19 @@ func NewPass(opt Options) *Pass {
 	}
 }
 
-func (a *Pass) Decode(m decode.Mapping, messages []recording.Message) (*model.Trial, error) {
-	return trial.Decode([]decode.Mapping{m}, messages, a.Now, func(string) bool { return false }, a.Schema)
+func (pass *Pass) Decode(m decode.Mapping, messages []recording.Message) (*model.Trial, error) {
+	return trial.Decode([]decode.Mapping{m}, messages, pass.Now, func(string) bool { return false }, pass.Schema)
 }
 
 func NewPlan(opt Options) *Plan {
-	f := &Plan{Input: render.Input{Broker: opt.Broker, Overrides: opt.AsFlags()}, Options: opt, Group: "devices"}
+	plan := &Plan{Input: render.Input{Broker: opt.Broker, Overrides: opt.AsFlags()}, Options: opt, Group: "devices"}
 	if !slices.Equal(opt.Topics, []string{"#"}) {
-		f.Watch = opt.Topics
+		plan.Watch = opt.Topics
 	}
-	return f
+	return plan
 }
 
-func (f *Plan) RulesYAML() string { return alerts.RulesYAML(f.Group, f.Streams) }
+func (plan *Plan) RulesYAML() string { return alerts.RulesYAML(plan.Group, plan.Streams) }
 
 // Infer finds mappings, a pipeline and rules for messages. It never asks. After an error, the plan still explains
 // what was not read.
@@ -114,25 +114,25 @@ func WithEntry[V any](m map[string]V, key string, value V) map[string]V {
 }
 
 func inferPrepared(messages []recording.Message, opt Options) (*Plan, error) {
-	f := NewPlan(opt)
-	a := NewPass(opt)
-	f.Heard = messages
-	f.Rerun = func(opt Options) (*Plan, error) { return inferPrepared(f.Heard, opt) }
-	if err := f.draft(a, messages); err != nil {
-		return f, err
+	plan := NewPlan(opt)
+	pass := NewPass(opt)
+	plan.Heard = messages
+	plan.Rerun = func(opt Options) (*Plan, error) { return inferPrepared(plan.Heard, opt) }
+	if err := plan.draft(pass, messages); err != nil {
+		return plan, err
 	}
 
-	a.Settings = opt.Settings
-	a.Keys, a.laterKeys = splitKeys(messages, opt)
-	err := f.Complete(a, messages, opt.Now)
+	pass.Settings = opt.Settings
+	pass.Keys, pass.laterKeys = splitKeys(messages, opt)
+	err := plan.Complete(pass, messages, opt.Now)
 
-	f.Drafts, f.Explanation = splitNMEATopics(f.Drafts), f.Explain()
-	return f, cmp.Or(err, f.checkFormats())
+	plan.Drafts, plan.Explanation = splitNMEATopics(plan.Drafts), plan.Explain()
+	return plan, cmp.Or(err, plan.checkFormats())
 }
 
 // draft runs the stages that work on messages.
-func (f *Plan) draft(a *Pass, messages []recording.Message) error {
-	opt := f.Options
+func (plan *Plan) draft(pass *Pass, messages []recording.Message) error {
+	opt := plan.Options
 	if err := topics.FitSome(opt.Devices, messages); err != nil {
 		return err
 	}
@@ -142,28 +142,29 @@ func (f *Plan) draft(a *Pass, messages []recording.Message) error {
 		return err
 	}
 
-	patterns := slices.Concat(kindsBeside(opt.Old, messages), devicesBeside(opt.Old, opt.Known, messages), opt.Devices)
+	patterns := slices.Concat(siblingKindPatterns(opt.Old, messages), knownDevicePatterns(opt.Old, opt.Known, messages),
+		opt.Devices)
 	grouped := topics.Group(sampled.Samples, topics.Input{Devices: patterns, Old: opt.Old, Described: sampled.Described})
 	drafted := columns.Draft(grouped.Groups, columns.Input{
 		Described: sampled.Described, Old: opt.Old, Taken: opt.Taken,
 		Pivots: opt.Pivots, Formats: opt.Formats, Settings: opt.Settings,
-		WithTime: a.Clock.WithTime,
+		WithTime: pass.Clock.WithTime,
 	})
 
-	a.Schema = sampled.Schema
-	a.pivots = drafted.Pivots
-	a.Report = slices.Concat(sampled.Report, grouped.Report, drafted.Report, a.Clock.Report)
-	a.Clock.Report = nil
+	pass.Schema = sampled.Schema
+	pass.pivots = drafted.Pivots
+	pass.Report = slices.Concat(sampled.Report, grouped.Report, drafted.Report, pass.Clock.Report)
+	pass.Clock.Report = nil
 
 	seen := map[string]bool{}
 	for i := range messages {
 		seen[messages[i].Topic] = true
 	}
 
-	f.Drafts = drafted.Drafts
-	f.Unread = grouped.Unread
-	f.Messages = len(messages)
-	f.Topics = len(seen)
+	plan.Drafts = drafted.Drafts
+	plan.Unread = grouped.Unread
+	plan.Messages = len(messages)
+	plan.Topics = len(seen)
 	return nil
 }
 
@@ -203,9 +204,10 @@ func withoutDeleted(messages []recording.Message) []recording.Message {
 }
 
 // Files returns the contents of the generated files, by file name.
-func (f *Plan) Files() map[string]string {
-	return map[string]string{"edge.yaml": f.EdgeYAML(), "pipeline.sql": f.PipelineSQL(), "rules.yaml": f.RulesYAML(),
-		"page.yaml": f.PageYAML()}
+func (plan *Plan) Files() map[string]string {
+	return map[string]string{"edge.yaml": plan.EdgeYAML(), "pipeline.sql": plan.PipelineSQL(),
+		"rules.yaml": plan.RulesYAML(),
+		"page.yaml":  plan.PageYAML()}
 }
 
 // atRecordTime dates records by their own timestamps. A backlog arrives all at once, so its receipt shows no interval.
@@ -227,8 +229,8 @@ func atRecordTime(messages []recording.Message) []recording.Message {
 }
 
 // StreamNames returns the names of the inferred streams.
-func (f *Plan) StreamNames() (out []string) {
-	for _, s := range f.Streams {
+func (plan *Plan) StreamNames() (out []string) {
+	for _, s := range plan.Streams {
 		out = append(out, s.Name)
 	}
 	return out

@@ -28,28 +28,28 @@ import (
 )
 
 // refine settles the types and keys of the mappings. It settles them again after pivots or scales have changed them.
-func (f *Plan) refine(a *Pass, messages []recording.Message, now time.Time) (*model.Trial, error) {
-	var first [][]model.Column
-	for _, t := range f.Drafts {
-		first = append(first, slices.Clone(t.Columns))
+func (plan *Plan) refine(pass *Pass, messages []recording.Message, now time.Time) (*model.Trial, error) {
+	var initial [][]model.Column
+	for _, t := range plan.Drafts {
+		initial = append(initial, slices.Clone(t.Columns))
 	}
 
-	t, err := f.Settle(a, messages, now)
+	t, err := plan.Settle(pass, messages, now)
 	if err != nil {
 		return nil, err
 	}
-	if t, err = f.applyPivots(a, t, first, messages, now); err != nil {
+	if t, err = plan.applyPivots(pass, t, initial, messages, now); err != nil {
 		return nil, err
 	}
 
 	changed := false
-	for _, s := range f.Streams {
-		scaled := units.ChooseScaling(s, s.Readings(t.Batches), a.Settings)
-		a.Add(scaled.Report...)
-		for i, draft := range f.Drafts {
+	for _, s := range plan.Streams {
+		scaled := units.ChooseScaling(s, s.Readings(t.Batches), pass.Settings)
+		pass.Add(scaled.Report...)
+		for i, draft := range plan.Drafts {
 			if draft.Stream == s.Name {
-				list, differs := scaled.ApplyTo(first[i])
-				first[i] = list
+				list, differs := scaled.ApplyTo(initial[i])
+				initial[i] = list
 				changed = changed || differs
 			}
 		}
@@ -58,33 +58,33 @@ func (f *Plan) refine(a *Pass, messages []recording.Message, now time.Time) (*mo
 		return t, nil
 	}
 
-	for i, t := range f.Drafts {
-		t.Columns = first[i]
+	for i, t := range plan.Drafts {
+		t.Columns = initial[i]
 	}
-	return f.Settle(a, messages, now)
+	return plan.Settle(pass, messages, now)
 }
 
-// applyPivots gives each measurement name a column, and settles the mappings again. first holds each draft's columns,
+// applyPivots gives each measurement name a column, and settles the mappings again. initial holds each draft's columns,
 // from which a later round starts. It is updated for the drafts that are pivoted.
-func (f *Plan) applyPivots(a *Pass, t *model.Trial, first [][]model.Column, messages []recording.Message,
+func (plan *Plan) applyPivots(pass *Pass, t *model.Trial, initial [][]model.Column, messages []recording.Message,
 	now time.Time) (*model.Trial, error) {
-	if err := f.validateColumns("--pivot", a.pivots); err != nil {
+	if err := plan.validateColumns("--pivot", pass.pivots); err != nil {
 		return nil, err
 	}
 
 	pivoted := false
-	in := pivot.Input{Pivots: a.pivots, Keys: a.Keys, Decode: a.Decode,
-		SqlRoom: sql.MaxQueryBytes - columns.StreamBytes*(len(f.Streams)+1)}
-	for _, t := range f.Drafts {
+	in := pivot.Input{Pivots: pass.pivots, Keys: pass.Keys, Decode: pass.Decode,
+		SqlRoom: sql.MaxQueryBytes - columns.StreamBytes*(len(plan.Streams)+1)}
+	for _, t := range plan.Drafts {
 		in.SqlRoom -= columns.SqlBytes(t)
 	}
 
-	for _, s := range f.Streams {
+	for _, s := range plan.Streams {
 		result, err := pivot.Apply(s, t, in)
 		if err != nil {
 			return nil, err
 		}
-		a.Add(result.Report...)
+		pass.Add(result.Report...)
 		for i, draft := range result.Drafts {
 			*s.Drafts[i] = *draft
 			pivoted = true
@@ -92,17 +92,17 @@ func (f *Plan) applyPivots(a *Pass, t *model.Trial, first [][]model.Column, mess
 		in.SqlRoom -= result.SqlBytes
 	}
 
-	maps.Copy(a.Keys, a.laterKeys)
-	if !pivoted && len(a.laterKeys) == 0 {
+	maps.Copy(pass.Keys, pass.laterKeys)
+	if !pivoted && len(pass.laterKeys) == 0 {
 		return t, nil
 	}
 
-	for i, t := range f.Drafts {
+	for i, t := range plan.Drafts {
 		if t.Pivot != nil {
-			first[i] = slices.Clone(t.Columns)
+			initial[i] = slices.Clone(t.Columns)
 		}
 	}
-	return f.Settle(a, messages, now)
+	return plan.Settle(pass, messages, now)
 }
 
 // splitKeys separates the user's keys into those that apply before and after the pivot. A key that omits the
@@ -117,12 +117,12 @@ func splitKeys(messages []recording.Message, opt Options) (now, later map[string
 
 	opt.Settings, _ = splitSettings(opt.Settings, opt.Keys, opt.Pivots)
 	opt.Keys = nil
-	f, err := inferPrepared(messages, opt)
+	plan, err := inferPrepared(messages, opt)
 	if err != nil { // the run with the user's keys reports the error
 		return now, later
 	}
 
-	for _, s := range f.Streams {
+	for _, s := range plan.Streams {
 		if key, ok := now[s.Name]; ok && s.Pivoted() != nil && !slices.ContainsFunc(key, func(name string) bool {
 			return !slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Name == name })
 		}) {
@@ -134,9 +134,9 @@ func splitKeys(messages []recording.Message, opt Options) (now, later map[string
 }
 
 // validateColumns rejects a flag that names an unknown stream or column.
-func (f *Plan) validateColumns(flag string, keyColumns map[string][]string) error {
+func (plan *Plan) validateColumns(flag string, keyColumns map[string][]string) error {
 	var names []string
-	for _, s := range f.Streams {
+	for _, s := range plan.Streams {
 		if err := keys.HasColumns(s, keyColumns[s.Name]); err != nil {
 			return errcode.Errorf(errcode.Invalid, "%s: %w", flag, err)
 		}
@@ -153,10 +153,10 @@ func (f *Plan) validateColumns(flag string, keyColumns map[string][]string) erro
 }
 
 // dropReserved drops line protocol measurements with reserved names, so that the others still get streams.
-func dropReserved(t *model.Trial, a *Pass) {
+func dropReserved(t *model.Trial, pass *Pass) {
 	for i, b := range slices.Backward(t.Batches) {
 		if why := ddl.Reserved(strings.ToLower(b.Schema.Name)); why != "" && b.Schema.Name != decode.RejectedStream {
-			a.Note(model.ValueLost, "", "the line protocol measurement `%s` will be rejected, because Signalbox "+
+			pass.Note(model.ValueLost, "", "the line protocol measurement `%s` will be rejected, because Signalbox "+
 				"reserves that name (%s). Rename the measurement at the sender",
 				prose.Clean(b.Schema.Name, maxNameLength), why)
 			t.Batches, t.At = slices.Delete(t.Batches, i, i+1), slices.Delete(t.At, i, i+1)
@@ -167,15 +167,15 @@ func dropReserved(t *model.Trial, a *Pass) {
 var errUnreadable = errors.New("none of the messages could be decoded")
 
 // propagateKeys copies the keys of streams to their mappings, and reports whether a mapping changed.
-func (f *Plan) propagateKeys() (changed bool) {
-	for _, s := range f.Streams {
+func (plan *Plan) propagateKeys() (changed bool) {
+	for _, s := range plan.Streams {
 		for _, t := range s.Drafts {
 			if t.Stream != "" && !s.Waits {
 				changed = pivot.ApplyKey(t, s) || changed
 			}
 		}
 	}
-	for _, t := range f.Drafts {
+	for _, t := range plan.Drafts {
 		changed = inheritKeys(t) || changed
 	}
 	return changed
@@ -183,115 +183,116 @@ func (f *Plan) propagateKeys() (changed bool) {
 
 // Settle runs the mappings on the messages and corrects their types and keys, until nothing changes or maxRounds is
 // reached.
-func (f *Plan) Settle(a *Pass, messages []recording.Message, now time.Time) (t *model.Trial, err error) {
+func (plan *Plan) Settle(pass *Pass, messages []recording.Message, now time.Time) (t *model.Trial, err error) {
 	skipped := func(topic string) bool { _, d := topics.MatchTopic(topic); return d != nil && d.Skip != "" }
 	// Keep the earliest error about --key, because later rounds lack the topic levels that are not keys.
-	var unknown error
+	var keyErr error
 
 	for range maxRounds {
-		var maps []decode.Mapping
-		for _, t := range f.Drafts {
-			maps = append(maps, t.Mapping())
+		var mappings []decode.Mapping
+		for _, t := range plan.Drafts {
+			mappings = append(mappings, t.Mapping())
 		}
-		if t, err = trial.Decode(maps, messages, now, skipped, a.Schema); err != nil {
+		if t, err = trial.Decode(mappings, messages, now, skipped, pass.Schema); err != nil {
 			return nil, err
 		}
 
-		if trial.WidenTypes(f.Drafts, t.Faults) {
+		if trial.WidenTypes(plan.Drafts, t.Faults) {
 			continue
 		}
 
-		dropReserved(t, a)
-		unifyCase(t, a)
-		f.Streams = streamsOf(f.Drafts, t.Batches, a.Keys, &a.keyGuesses)
-		unknown = cmp.Or(unknown, f.validateColumns("--key", a.Keys))
-		if !f.propagateKeys() {
+		dropReserved(t, pass)
+		unifyCase(t, pass)
+		plan.Streams = streamsOf(plan.Drafts, t.Batches, pass.Keys, &pass.keyGuesses)
+		keyErr = cmp.Or(keyErr, plan.validateColumns("--key", pass.Keys))
+		if !plan.propagateKeys() {
 			break
 		}
 	}
 
 	// Only the last round decides whether --key is valid, because rows inherit their parents' keys in a later round.
-	if err := f.validateColumns("--key", a.Keys); err != nil {
-		return nil, cmp.Or(unknown, err)
+	if err := plan.validateColumns("--key", pass.Keys); err != nil {
+		return nil, cmp.Or(keyErr, err)
 	}
 	return t, nil
 }
 
 // Complete runs the mappings and the pipeline on the messages. It corrects the mappings where it can, and reports the
 // remaining problems as findings.
-func (f *Plan) Complete(a *Pass, messages []recording.Message, now time.Time) error {
-	if len(f.Drafts) == 0 {
+func (plan *Plan) Complete(pass *Pass, messages []recording.Message, now time.Time) error {
+	if len(plan.Drafts) == 0 {
 		return errUnreadable
 	}
 
-	silences := slices.DeleteFunc(slices.Clone(a.Settings), func(s model.Setting) bool { return !s.IsSilence() })
+	silences := slices.DeleteFunc(slices.Clone(pass.Settings), func(s model.Setting) bool { return !s.IsSilence() })
 	// Silence timeouts belong to the alert rules, so they are not applied to the mappings.
-	a.Settings = slices.DeleteFunc(slices.Clone(a.Settings), model.Setting.IsSilence)
-	first, last := splitSettings(a.Settings, a.Keys, a.laterKeys, a.pivots)
-	if err := f.applySettings(a, first); err != nil {
+	pass.Settings = slices.DeleteFunc(slices.Clone(pass.Settings), model.Setting.IsSilence)
+	first, last := splitSettings(pass.Settings, pass.Keys, pass.laterKeys, pass.pivots)
+	if err := plan.applySettings(pass, first); err != nil {
 		return err
 	}
 
-	t, err := f.refine(a, messages, now)
+	t, err := plan.refine(pass, messages, now)
 	if err == nil && len(last) > 0 {
-		t, err = f.setLast(a, last, messages, now)
+		t, err = plan.applyLateSettings(pass, last, messages, now)
 	}
-	if err = cmp.Or(err, f.setSilences(silences)); err != nil {
+	if err = cmp.Or(err, plan.setSilences(silences)); err != nil {
 		return err
 	}
 
-	f.Losses = t.Losses
-	for _, s := range f.Streams {
-		s.Uneven = s.Uneven || hasAnyTopic(s, f.Options.Earlier)
+	plan.Losses = t.Losses
+	for _, s := range plan.Streams {
+		s.Uneven = s.Uneven || hasAnyTopic(s, plan.Options.Earlier)
 	}
-	f.fitMeans()
-	return f.review(a, t)
+	plan.limitAverages()
+	return plan.runChecks(pass, t)
 }
 
-// review runs the pipeline on the readings, and then the checks.
-func (f *Plan) review(a *Pass, t *model.Trial) error {
+// runChecks runs the pipeline on the readings, and then the checks.
+func (plan *Plan) runChecks(pass *Pass, t *model.Trial) error {
 	// Collect the readings first, because running the pipeline changes the batches.
-	readings := make([]*model.Readings, len(f.Streams))
-	for i, s := range f.Streams {
+	readings := make([]*model.Readings, len(plan.Streams))
+	for i, s := range plan.Streams {
 		readings[i] = s.Readings(t.Batches)
 		s.Late = alerts.Lateness(s, readings[i], t.At)
 	}
 
-	f.Findings = slices.Concat(slices.DeleteFunc(a.Report, f.isAnswered), a.Clock.Report)
-	if err := f.RunPipeline(t); err != nil {
+	plan.Findings = slices.Concat(slices.DeleteFunc(pass.Report, plan.isResolvedBySetting), pass.Clock.Report)
+	if err := plan.RunPipeline(t); err != nil {
 		return err
 	}
 
-	f.Integers = map[string][]check.Observation{}
-	f.Constants = map[string][]check.Observation{}
-	for i, s := range f.Streams {
+	plan.Integers = map[string][]check.Observation{}
+	plan.Constants = map[string][]check.Observation{}
+	for i, s := range plan.Streams {
 		e := readings[i]
-		_, userKey := a.Keys[s.Name]
-		list, err := check.Run(&check.Input{Stream: s, Readings: e, Engine: f.Engine, Faults: t.Faults,
-			Unreadable: a.Clock.Unreadable, UserKey: userKey})
+		_, userKey := pass.Keys[s.Name]
+		list, err := check.Run(&check.Input{Stream: s, Readings: e, Engine: plan.Engine, Faults: t.Faults,
+			Unreadable: pass.Clock.Unreadable, UserKey: userKey})
 		if err != nil {
 			return err
 		}
 
-		f.Guesses = append(f.Guesses, check.GuessedPivot(s)...)
+		plan.Guesses = append(plan.Guesses, check.GuessedPivot(s)...)
 		if !userKey {
-			f.Guesses = append(f.Guesses, check.GuessedKeys(s, e)...)
-			f.Findings.Add(a.keyGuesses.Findings(s)...)
+			plan.Guesses = append(plan.Guesses, check.GuessedKeys(s, e)...)
+			plan.Findings.Add(pass.keyGuesses.Findings(s)...)
 		}
-		f.Findings.Add(list...)
-		f.Integers[s.Name], f.Constants[s.Name] = check.Integers(s, e), check.Constants(s, e)
+		plan.Findings.Add(list...)
+		plan.Integers[s.Name], plan.Constants[s.Name] = check.Integers(s, e), check.Constants(s, e)
 	}
 
-	f.Guesses = check.MergeGuesses(slices.Concat(f.Guesses, check.GuessedLevels(f.Drafts), check.GuessedOnly(f.Streams)))
-	slices.SortStableFunc(f.Findings, check.BySeverity)
+	plan.Guesses = check.MergeGuesses(slices.Concat(plan.Guesses, check.GuessedLevels(plan.Drafts),
+		check.GuessedOnly(plan.Streams)))
+	slices.SortStableFunc(plan.Findings, check.BySeverity)
 	return nil
 }
 
-// isAnswered reports whether one of the user's settings resolves a finding. Stages make some findings before the
-// settings are applied.
-func (f *Plan) isAnswered(found model.Finding) bool {
-	settings := model.SettingList(f.Options.Settings)
-	hasZone := slices.ContainsFunc(f.Drafts, func(t *model.Draft) bool {
+// isResolvedBySetting reports whether one of the user's settings resolves a finding. Stages make some findings before
+// the settings are applied.
+func (plan *Plan) isResolvedBySetting(found model.Finding) bool {
+	settings := model.SettingList(plan.Options.Settings)
+	hasZone := slices.ContainsFunc(plan.Drafts, func(t *model.Draft) bool {
 		return t.Stream == found.Stream && t.Time.Zone != ""
 	})
 	timeIsSet := settings.Says(found.Stream, model.TimeColumn, "from")
@@ -304,25 +305,25 @@ func (f *Plan) isAnswered(found model.Finding) bool {
 		return found.Check == model.TimeZone && settings.Says(found.Stream, model.TimeColumn, "zone")
 	}
 	return slices.ContainsFunc(settings, func(s model.Setting) bool {
-		return subject(s.Override()) == subject(found.Fix[0])
+		return overrideSubject(s.Override()) == overrideSubject(found.Fix[0])
 	})
 }
 
 // RunPipeline feeds the readings to the pipeline and reports rejections as findings.
-func (f *Plan) RunPipeline(t *model.Trial) error {
-	eng, refused, err := trial.Run(t, f.Options.Engine,
-		ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.PipelineSQL()}},
-			Rules: []ddl.File{{Name: "rules.yaml", Text: f.RulesYAML()}}})
+func (plan *Plan) RunPipeline(t *model.Trial) error {
+	eng, refused, err := trial.Run(t, plan.Options.Engine,
+		ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: plan.PipelineSQL()}},
+			Rules: []ddl.File{{Name: "rules.yaml", Text: plan.RulesYAML()}}})
 	if err != nil {
 		return err
 	}
-	f.Engine = eng
+	plan.Engine = eng
 
 	reasons := map[string]int{}
 	for _, r := range refused {
 		reasons[r.Reason]++
 		if reasons[r.Reason] == 1 {
-			f.Findings.Note(model.ValueLost, r.Stream, "stream `%s`: the generated pipeline rejects some readings, "+
+			plan.Findings.Note(model.ValueLost, r.Stream, "stream `%s`: the generated pipeline rejects some readings, "+
 				"with reason %s (%s). To store them, correct the device, or the stream in pipeline.sql",
 				r.Stream, r.Reason, r.Detail)
 		}
@@ -333,8 +334,8 @@ func (f *Plan) RunPipeline(t *model.Trial) error {
 // maxRounds limits how often Settle runs and corrects the mappings.
 const maxRounds = 5
 
-// subject returns what an override decides: its flag, and its value up to the equals sign.
-func subject(o model.Override) string {
+// overrideSubject returns what an override decides: its flag, and its value up to the equals sign.
+func overrideSubject(o model.Override) string {
 	about, _, _ := strings.Cut(o.Value, "=")
 	return o.Flag + " " + about
 }
@@ -372,20 +373,20 @@ func hasAnyTopic(s *model.Stream, topics map[string]bool) bool {
 }
 
 // setSilences applies the user's silence timeouts.
-func (f *Plan) setSilences(list []model.Setting) error {
+func (plan *Plan) setSilences(list []model.Setting) error {
 	for _, setting := range list {
-		at := slices.IndexFunc(f.Streams, func(s *model.Stream) bool { return s.Name == setting.Stream })
+		at := slices.IndexFunc(plan.Streams, func(s *model.Stream) bool { return s.Name == setting.Stream })
 		if at < 0 {
-			return f.validateColumns(setting.String(), map[string][]string{setting.Stream: nil})
+			return plan.validateColumns(setting.String(), map[string][]string{setting.Stream: nil})
 		}
-		f.Streams[at].UserSilence, _ = parseSilence(setting.Value) // validated by ParseSetting
+		plan.Streams[at].UserSilence, _ = parseSilence(setting.Value) // validated by ParseSetting
 	}
 	return nil
 }
 
 // unifyCase renames line protocol tags and fields that differ only in case to the first spelling seen, because SQL has
 // one column for them. If a line has both, the second is dropped, as in the core.
-func unifyCase(t *model.Trial, a *Pass) {
+func unifyCase(t *model.Trial, pass *Pass) {
 	first := map[string]string{}
 	for i, b := range t.Batches {
 		out := &column.Batch{Schema: &column.Schema{Name: b.Schema.Name}, Len: b.Len}
@@ -395,7 +396,7 @@ func unifyCase(t *model.Trial, a *Pass) {
 			first[key] = cmp.Or(first[key], f.Name)
 
 			if first[key] != f.Name {
-				a.Note(model.ValueLost, b.Schema.Name, "stream `%s`: the fields `%s` and `%s` differ only in case, "+
+				pass.Note(model.ValueLost, b.Schema.Name, "stream `%s`: the fields `%s` and `%s` differ only in case, "+
 					"and a stream has one column for both. Values of `%[3]s` may be lost. Rename that field at "+
 					"the sender",
 					prose.Clean(b.Schema.Name, maxNameLength), prose.Clean(first[key], maxNameLength),
@@ -416,10 +417,10 @@ func unifyCase(t *model.Trial, a *Pass) {
 	}
 }
 
-// fitMeans generates fewer averages if pipeline.sql would exceed the query size limit.
-func (f *Plan) fitMeans() {
-	long := len(f.PipelineSQL()) > sql.MaxQueryBytes
-	for _, s := range f.Streams {
+// limitAverages generates fewer averages if pipeline.sql would exceed the query size limit.
+func (plan *Plan) limitAverages() {
+	long := len(plan.PipelineSQL()) > sql.MaxQueryBytes
+	for _, s := range plan.Streams {
 		s.FewMeans = long
 	}
 }

@@ -21,7 +21,7 @@ import (
 // A column that the user changes is decoded again, so that its limits and findings reflect the new values.
 
 // setColumn applies a setting to each draft that has the setting's column.
-func (a *Pass) setColumn(drafts []*model.Draft, s model.Setting) error {
+func (pass *Pass) setColumn(drafts []*model.Draft, s model.Setting) error {
 	for _, t := range drafts {
 		if c := columnNamed(t, s.Column); c != nil && c.Name != s.Column && s.Key == "from" {
 			c.OldName = "" // frees the name for a new column
@@ -32,23 +32,23 @@ func (a *Pass) setColumn(drafts []*model.Draft, s model.Setting) error {
 	switch each := pivotedFrom(drafts, s.Column); {
 	case each != nil && s.Key != "from" && s.Key != "name":
 		for _, s.Column = range each {
-			if err := a.setColumn(drafts, s); err != nil {
+			if err := pass.setColumn(drafts, s); err != nil {
 				return fmt.Errorf("%s: %w", s.Column, err)
 			}
 		}
 		return nil
 	case s.Key == "from" && s.Value != model.NoColumns:
-		return a.setFrom(drafts, having, s)
+		return pass.setFrom(drafts, having, s)
 	case len(having) == 0:
-		return noColumn(drafts, s.Column)
+		return noColumnError(drafts, s.Column)
 	case slices.ContainsFunc(drafts, func(t *model.Draft) bool {
 		return slices.ContainsFunc(t.Columns, func(c model.Column) bool { return c.Clock.Column == s.Column })
 	}):
 		return fmt.Errorf("column `%s` is the timestamp of another column, and cannot be changed", s.Column)
 	case s.Key == "time":
-		return a.setClock(drafts, having, s)
+		return pass.setValueTime(drafts, having, s)
 	case s.Key == "name":
-		return a.rename(drafts, columnNamed(having[0], s.Column).Name, s.Value)
+		return pass.rename(drafts, columnNamed(having[0], s.Column).Name, s.Value)
 	}
 
 	for _, t := range having {
@@ -66,7 +66,7 @@ func (a *Pass) setColumn(drafts []*model.Draft, s model.Setting) error {
 					prose.Clean(model.TopicPattern(t.Levels), 80))
 			}
 		default:
-			if err := a.calculate(t, c, s); err != nil {
+			if err := pass.applyConversion(t, c, s); err != nil {
 				return err
 			}
 		}
@@ -89,18 +89,18 @@ func pivotedFrom(drafts []*model.Draft, long string) (names []string) {
 
 // columnNamed finds a column by its current name, or else by its name before a rename. It returns nil if none
 // matches.
-func columnNamed(t *model.Draft, name string) (had *model.Column) {
+func columnNamed(t *model.Draft, name string) (renamed *model.Column) {
 	for i := range t.Columns {
 		if c := &t.Columns[i]; c.Name == name {
 			return c
 		} else if c.OldName == name {
-			had = c
+			renamed = c
 		}
 	}
-	return had
+	return renamed
 }
 
-func noColumn(drafts []*model.Draft, name string) error {
+func noColumnError(drafts []*model.Draft, name string) error {
 	names := []string{model.TimeColumn}
 	for _, t := range drafts {
 		if t.Pivot != nil && slices.ContainsFunc(t.Pivot.Long, func(c model.Column) bool { return c.Name == name }) {
@@ -122,7 +122,7 @@ func noColumn(drafts []*model.Draft, name string) error {
 		drafts[0].Stream, prose.Clean(name, maxNameLength), prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
 }
 
-func (a *Pass) rename(drafts []*model.Draft, old, name string) error {
+func (pass *Pass) rename(drafts []*model.Draft, old, name string) error {
 	for _, t := range drafts {
 		if old != name && slices.ContainsFunc(t.MappedColumns(), func(c model.Column) bool { return c.Name == name }) {
 			return fmt.Errorf("the column `%s` already exists. Choose another name, or rename that column first", name)
@@ -132,9 +132,9 @@ func (a *Pass) rename(drafts []*model.Draft, old, name string) error {
 		}
 	}
 
-	if key := slices.Clone(a.Keys[drafts[0].Stream]); slices.Contains(key, old) {
+	if key := slices.Clone(pass.Keys[drafts[0].Stream]); slices.Contains(key, old) {
 		key[slices.Index(key, old)] = name
-		a.Keys[drafts[0].Stream] = key
+		pass.Keys[drafts[0].Stream] = key
 	}
 	return nil
 }
@@ -142,25 +142,26 @@ func (a *Pass) rename(drafts []*model.Draft, old, name string) error {
 // columnPath matches a path with a column name in place of $: hex(status, 2, int16).
 var columnPath = vocab.Compile(`(?s)^((?:\w+\( *)*)([\pL_][\pL\d_]*)( *[,)].*)?$`)
 
-// origin is a from setting, resolved for one draft.
-type origin struct {
+// resolvedPath is a from setting, resolved for one draft.
+type resolvedPath struct {
 	*model.Draft
 	from   string
 	column *model.Column // the column it refers to, nil for a plain path
 	stats  *payload.Stats
 }
 
-// origins resolves the path from for each draft in whose messages it finds values. when is the condition of the target
-// column.
-func (a *Pass) origins(drafts []*model.Draft, from string, when map[string]string) (out []origin, err error) {
+// resolvePath resolves the path from for each draft in whose messages it finds values. when is the condition of the
+// target column.
+func (pass *Pass) resolvePath(drafts []*model.Draft, from string,
+	when map[string]string) (out []resolvedPath, err error) {
 	m := columnPath.FindStringSubmatch(from)
 	why := error(nil)
 	if m != nil && !slices.ContainsFunc(drafts, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
-		return nil, noColumn(drafts, m[2])
+		return nil, noColumnError(drafts, m[2])
 	}
 
 	for _, t := range drafts {
-		p := origin{Draft: t, from: from}
+		p := resolvedPath{Draft: t, from: from}
 		if m != nil {
 			p.column = columnNamed(t, m[2])
 			if p.column == nil {
@@ -175,7 +176,7 @@ func (a *Pass) origins(drafts []*model.Draft, from string, when map[string]strin
 			}
 		}
 
-		if p.stats, err = a.rawValues(t, decode.Column{From: p.from, When: when}); err == nil {
+		if p.stats, err = pass.rawValues(t, decode.Column{From: p.from, When: when}); err == nil {
 			out = append(out, p)
 		}
 		why = cmp.Or(why, err)
@@ -188,7 +189,7 @@ func (a *Pass) origins(drafts []*model.Draft, from string, when map[string]strin
 }
 
 // setFrom sets the path of a column, creating the column if necessary.
-func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
+func (pass *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 	old := model.Column{Column: decode.Column{Name: s.Column}}
 	if len(having) > 0 {
 		if m := columnPath.FindStringSubmatch(s.Value); m != nil && columnNamed(having[0], m[2]) == nil &&
@@ -199,11 +200,11 @@ func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 		}
 		old = *columnNamed(having[0], s.Column)
 		drafts = having
-	} else if err := columnKeys["name"](&old.Column, s.Column); err != nil {
+	} else if err := columnSetters["name"](&old.Column, s.Column); err != nil {
 		return err
 	}
 
-	list, err := a.origins(drafts, s.Value, old.When)
+	list, err := pass.resolvePath(drafts, s.Value, old.When)
 	if err != nil {
 		return err
 	}
@@ -246,7 +247,7 @@ func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 
 		err = cmp.Or(err, validateMapping(p.Draft))
 		for _, before := range old.Settings {
-			err = cmp.Or(err, a.calculate(p.Draft, columnNamed(p.Draft, old.Name), before))
+			err = cmp.Or(err, pass.applyConversion(p.Draft, columnNamed(p.Draft, old.Name), before))
 		}
 	}
 
@@ -255,8 +256,9 @@ func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 
 var wholeMessage = vocab.Compile(`^(\w+\( *)*\$ *([,)]|$)`)
 
-// calculate applies a setting that changes how a column's values are read, and recomputes the column's statistics.
-func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error {
+// applyConversion applies a setting that changes how a column's values are read, and recomputes the column's
+// statistics.
+func (pass *Pass) applyConversion(t *model.Draft, c *model.Column, s model.Setting) error {
 	guessed := c.Undivided(c.Stats.Sentinel) // the inferred sentinel
 	switch c.Settings = append(slices.Clone(c.Settings), s); s.Key {
 	case "unit":
@@ -277,7 +279,7 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 	if s.Key == "no_value" && c.Type == "STRING" && !c.HasSetting("type") {
 		rest := c.Column
 		rest.NoValue = append(slices.Clone(c.NoValue), s.Value)
-		if v, err := a.rawValues(t, rest); err == nil && v.Count > 0 {
+		if v, err := pass.rawValues(t, rest); err == nil && v.Count > 0 {
 			as := naming.NewColumn(t, model.Candidate{From: c.From, Names: []string{c.Name}, Stats: v}, c.Name)
 			c.Type, c.Unit, c.Units, c.Decimal, c.DisplayUnit = as.Type, as.Unit, as.Units, as.Decimal,
 				cmp.Or(c.DisplayUnit, as.DisplayUnit)
@@ -300,7 +302,7 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 		c.Scaled = false
 	}
 
-	if err := cmp.Or(columnKeys[s.Key](&c.Column, s.Value), validateMapping(t)); err != nil {
+	if err := cmp.Or(columnSetters[s.Key](&c.Column, s.Value), validateMapping(t)); err != nil {
 		return err
 	}
 	rescaled := cmp.Or(c.Divide, 1) != 1 || c.Plus != 0
@@ -309,7 +311,7 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 		c.DisplayUnit = ""
 	}
 
-	v, err := a.rawValues(t, c.Column)
+	v, err := pass.rawValues(t, c.Column)
 	// Finding no value is acceptable for a column whose probe has not sent one yet.
 	if err != nil && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown {
 		return err
@@ -351,7 +353,7 @@ func makesDouble(c *model.Column, key string) bool {
 }
 
 // rawValues reads the values of a column as sent: unscaled, and without sentinels.
-func (a *Pass) rawValues(t *model.Draft, c decode.Column) (*payload.Stats, error) {
+func (pass *Pass) rawValues(t *model.Draft, c decode.Column) (*payload.Stats, error) {
 	const name = "as sent" // cannot collide with a real column
 
 	m := t.Mapping()
@@ -363,9 +365,9 @@ func (a *Pass) rawValues(t *model.Draft, c decode.Column) (*payload.Stats, error
 	m.Retained = "keep"
 	m.Columns = append(m.Columns, c)
 
-	tried, err := a.Decode(m, pivot.Messages(t))
+	tried, err := pass.Decode(m, pivot.Messages(t))
 	if err != nil {
-		return units.ValuesOf(nil), innermost(err)
+		return units.ValuesOf(nil), withoutLocation(err)
 	}
 
 	e := (&model.Stream{Name: t.Stream, Drafts: []*model.Draft{t},
@@ -397,11 +399,11 @@ func (a *Pass) rawValues(t *model.Draft, c decode.Column) (*payload.Stats, error
 // validateMapping checks a draft's mapping as the agent would.
 func validateMapping(t *model.Draft) error {
 	_, err := decode.New([]decode.Mapping{t.Mapping()})
-	return innermost(err)
+	return withoutLocation(err)
 }
 
-// innermost strips the mapping number, topic and column from an error, because the setting already locates it.
-func innermost(err error) error {
+// withoutLocation strips the mapping number, topic and column from an error, because the setting already locates it.
+func withoutLocation(err error) error {
 	for range 3 {
 		err = cmp.Or(errors.Unwrap(err), err)
 	}
@@ -416,7 +418,7 @@ func resolveRegisters(t *model.Draft, from string) (string, error) {
 		c := columnNamed(t, strings.TrimSpace(name))
 		switch {
 		case c == nil:
-			return "", noColumn([]*model.Draft{t}, strings.TrimSpace(name))
+			return "", noColumnError([]*model.Draft{t}, strings.TrimSpace(name))
 		case c.When != nil:
 			return "", fmt.Errorf("column `%s` is filled from a separate list element or message, so it cannot be "+
 				"combined by name. Write the paths within one message instead, such as registers($.values[0], "+

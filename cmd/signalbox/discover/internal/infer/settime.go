@@ -19,11 +19,11 @@ import (
 // The user sets the time field. Its format is inferred as usual, unless that is set too.
 
 // setTime applies all time settings of a stream to its drafts.
-func (a *Pass) setTime(drafts []*model.Draft) error {
+func (pass *Pass) setTime(drafts []*model.Draft) error {
 	var wanted decode.Time
-	for _, s := range a.Settings {
+	for _, s := range pass.Settings {
 		if s.Stream == drafts[0].Stream && s.Column == model.TimeColumn {
-			*timeKeys(&wanted)[s.Key] = s.Value
+			*timeFields(&wanted)[s.Key] = s.Value
 		}
 	}
 	if wanted.From == model.NoColumns {
@@ -34,7 +34,7 @@ func (a *Pass) setTime(drafts []*model.Draft) error {
 		return errors.New("this stream shares its timestamp with the existing mapping. Change both in edge.yaml")
 	}
 
-	list, err := a.timeOrigins(drafts, wanted)
+	list, err := pass.resolveTimePath(drafts, wanted)
 	if err != nil {
 		return err
 	}
@@ -45,19 +45,19 @@ func (a *Pass) setTime(drafts []*model.Draft) error {
 			p.Time = decode.Time{Will: p.Time.Will}
 		}
 
-		for key, value := range timeKeys(&p.Time) {
-			*value = cmp.Or(*timeKeys(&wanted)[key], *value)
+		for key, value := range timeFields(&p.Time) {
+			*value = cmp.Or(*timeFields(&wanted)[key], *value)
 			if *value == model.NoColumns {
 				*value = ""
 			}
 		}
-		p.Time.From, p.Time.Plus, p.Time.Every = p.from, resolvePaths(p.Draft, p.Time.Plus),
-			resolvePaths(p.Draft, p.Time.Every)
+		p.Time.From, p.Time.Plus, p.Time.Every = p.from, expandColumnNames(p.Draft, p.Time.Plus),
+			expandColumnNames(p.Draft, p.Time.Every)
 		if p.stats != nil && p.Time.Plus == "" {
-			p.Time = a.Clock.CompleteTime(p.Stream, p.Time, p.stats, zone)
+			p.Time = pass.Clock.CompleteTime(p.Stream, p.Time, p.stats, zone)
 		}
 
-		if err := cmp.Or(validateMapping(p.Draft), a.validateTime(p.Draft)); err != nil {
+		if err := cmp.Or(validateMapping(p.Draft), pass.validateTime(p.Draft)); err != nil {
 			return err
 		}
 
@@ -83,10 +83,10 @@ func appliesTimeAt(list []model.Setting, at int) bool {
 	return best == at
 }
 
-// timeOrigins returns the drafts that the time settings apply to.
-func (a *Pass) timeOrigins(drafts []*model.Draft, wanted decode.Time) (list []origin, err error) {
+// resolveTimePath returns the drafts that the time settings apply to.
+func (pass *Pass) resolveTimePath(drafts []*model.Draft, wanted decode.Time) (list []resolvedPath, err error) {
 	if wanted.From != "" && wanted.From != "received" {
-		list, err = a.origins(drafts, wanted.From, nil)
+		list, err = pass.resolvePath(drafts, wanted.From, nil)
 		isColumn := len(list) > 0 && list[0].column != nil
 		if isColumn && (list[0].column.When != nil || list[0].column.InTopic) {
 			return nil, fmt.Errorf("column `%s` is not in the same payload as the values. Make the device send "+
@@ -97,7 +97,7 @@ func (a *Pass) timeOrigins(drafts []*model.Draft, wanted decode.Time) (list []or
 
 	for _, t := range drafts {
 		if wanted.From != "" || wanted.Every != "" || t.Time.From != "received" {
-			list = append(list, origin{Draft: t, from: cmp.Or(wanted.From, t.Time.From)})
+			list = append(list, resolvedPath{Draft: t, from: cmp.Or(wanted.From, t.Time.From)})
 		}
 	}
 	if list == nil {
@@ -107,8 +107,8 @@ func (a *Pass) timeOrigins(drafts []*model.Draft, wanted decode.Time) (list []or
 	return list, nil
 }
 
-// resolvePaths replaces column names with their paths.
-func resolvePaths(t *model.Draft, text string) string {
+// expandColumnNames replaces column names with their paths.
+func expandColumnNames(t *model.Draft, text string) string {
 	list := strings.Split(text, " ")
 	for i, word := range list {
 		if name := strings.TrimPrefix(word, "-"); name != "" && columnNamed(t, name) != nil {
@@ -119,11 +119,11 @@ func resolvePaths(t *model.Draft, text string) string {
 }
 
 // validateTime rejects time settings with which no reading gets a timestamp.
-func (a *Pass) validateTime(t *model.Draft) error {
+func (pass *Pass) validateTime(t *model.Draft) error {
 	// Without functions, brackets or quotes, every space separates two paths.
 	if !strings.ContainsAny(t.Time.Plus, "(['") {
 		for path := range strings.FieldsSeq(strings.TrimPrefix(t.Time.Plus, "-")) {
-			if _, err := a.rawValues(t, decode.Column{From: path}); err != nil {
+			if _, err := pass.rawValues(t, decode.Column{From: path}); err != nil {
 				return fmt.Errorf("plus: %w", err)
 			}
 		}
@@ -132,7 +132,7 @@ func (a *Pass) validateTime(t *model.Draft) error {
 	m := t.Mapping()
 	m.Time.Else = "reject"
 	m.Time.Will = ""
-	tried, err := a.Decode(m, pivot.Messages(t))
+	tried, err := pass.Decode(m, pivot.Messages(t))
 	if err != nil {
 		return err
 	}
@@ -148,12 +148,12 @@ func (a *Pass) validateTime(t *model.Draft) error {
 		return errors.New(tried.Faults[at].Detail + ". Omit time.unit")
 	}
 
-	return a.checkAge(t, tried)
+	return pass.checkAge(t, tried)
 }
 
 // checkAge handles timestamps that the agent would correct although the user chose them: it rejects future ones and
 // keeps old ones.
-func (a *Pass) checkAge(t *model.Draft, tried *model.Trial) error {
+func (pass *Pass) checkAge(t *model.Draft, tried *model.Trial) error {
 	var ages []time.Duration
 	for i, b := range tried.Batches {
 		_, newest, _ := decode.Times(b)
@@ -165,10 +165,10 @@ func (a *Pass) checkAge(t *model.Draft, tried *model.Trial) error {
 	case slices.Max(ages) < -payload.MaxAhead:
 		return fmt.Errorf("that timestamp is %s in the future. Choose another field, or set time.zone",
 			prose.Duration(-slices.Max(ages).Round(time.Minute)))
-	case slices.Min(ages) > clock.SlowClock && !a.Settings.Says(t.Stream, model.TimeColumn, "clock") &&
+	case slices.Min(ages) > clock.SlowClock && !pass.Settings.Says(t.Stream, model.TimeColumn, "clock") &&
 		!t.Samples[0].At.IsZero():
 		t.Time.Clock = "keep"
-		a.Note(model.TimeStalled, t.Stream, "stream `%s`: the readings are %s old on arrival, and keep their "+
+		pass.Note(model.TimeStalled, t.Stream, "stream `%s`: the readings are %s old on arrival, and keep their "+
 			"timestamps. If the clock of the device is slow, let the agent correct the timestamps with %s", t.Stream,
 			slices.Min(ages).Round(time.Second),
 			model.Setting{Stream: t.Stream, Column: model.TimeColumn, Key: "clock", Value: "right"})

@@ -23,8 +23,8 @@ import (
 // Some facts are only in a device's manual: a scale, a sentinel, the meaning of a byte. The user sets each once, with
 // its mapping key, and all four files reflect it.
 
-// columnKeys holds, for each key of a column setting, the function that writes its value into a column.
-var columnKeys = map[string]func(c *decode.Column, value string) error{
+// columnSetters holds, for each key of a column setting, the function that writes its value into a column.
+var columnSetters = map[string]func(c *decode.Column, value string) error{
 	"name": func(c *decode.Column, v string) error {
 		c.Name = v
 		if !plainName.MatchString(v) || slices.Contains([]string{model.TimeColumn, "window", "readings"}, v) {
@@ -43,7 +43,7 @@ var columnKeys = map[string]func(c *decode.Column, value string) error{
 		return nil
 	},
 	"unit":    func(*decode.Column, string) error { return nil }, // for the dashboard
-	"time":    func(*decode.Column, string) error { return nil }, // see setClock
+	"time":    func(*decode.Column, string) error { return nil }, // see setValueTime
 	"bits":    func(c *decode.Column, v string) error { c.Bits = v; return nil },
 	"decimal": func(c *decode.Column, v string) error { c.Decimal = v; return nil },
 	"else": func(c *decode.Column, v string) error {
@@ -78,8 +78,8 @@ var columnKeys = map[string]func(c *decode.Column, value string) error{
 	},
 }
 
-// timeKeys maps the keys of time settings to their fields.
-func timeKeys(t *decode.Time) map[string]*string {
+// timeFields maps the keys of time settings to their fields.
+func timeFields(t *decode.Time) map[string]*string {
 	return map[string]*string{"from": &t.From, "plus": &t.Plus, "every": &t.Every, "format": &t.Format, "unit": &t.Unit,
 		"zone": &t.Zone, "clock": &t.Clock}
 }
@@ -108,9 +108,9 @@ func ParseSetting(text string) (model.Setting, error) {
 	}
 
 	s, keys := model.Setting{Stream: m[1], Column: m[2], Key: m[3], Value: unquoted(m[4])},
-		slices.Sorted(maps.Keys(columnKeys))
+		slices.Sorted(maps.Keys(columnSetters))
 	if s.Column == model.TimeColumn {
-		keys = append(slices.Sorted(maps.Keys(timeKeys(&decode.Time{}))), model.SilenceKey)
+		keys = append(slices.Sorted(maps.Keys(timeFields(&decode.Time{}))), model.SilenceKey)
 	}
 
 	switch {
@@ -122,7 +122,7 @@ func ParseSetting(text string) (model.Setting, error) {
 	case s.Column == model.TimeColumn:
 		return s, nil
 	}
-	return s, s.Refused(columnKeys[s.Key](&decode.Column{}, s.Value))
+	return s, s.Refused(columnSetters[s.Key](&decode.Column{}, s.Value))
 }
 
 // unquoted removes shell quotes.
@@ -161,39 +161,41 @@ func splitSettings(list []model.Setting, named ...map[string][]string) (first, l
 	return first, last
 }
 
-// setLast applies settings to mappings that have already settled. The affected streams keep their keys.
-func (f *Plan) setLast(a *Pass, list []model.Setting, messages []recording.Message, now time.Time) (*model.Trial, error) {
-	userKeys := a.Keys
+// applyLateSettings applies settings to mappings that have already settled. The affected streams keep their keys.
+func (plan *Plan) applyLateSettings(pass *Pass, list []model.Setting, messages []recording.Message,
+	now time.Time) (*model.Trial, error) {
+	userKeys := pass.Keys
 	// Afterwards, the keys that the user did not choose must count as guesses again.
-	defer func() { a.Keys = userKeys }()
-	a.Keys = maps.Clone(userKeys)
-	for _, s := range f.Streams {
+	defer func() { pass.Keys = userKeys }()
+	pass.Keys = maps.Clone(userKeys)
+	for _, s := range plan.Streams {
 		if slices.ContainsFunc(list, func(o model.Setting) bool { return o.Stream == s.Name }) {
-			a.Keys[s.Name] = s.Keys()
+			pass.Keys[s.Name] = s.Keys()
 		}
 	}
 
-	if err := f.applySettings(a, list); err != nil {
+	if err := plan.applySettings(pass, list); err != nil {
 		return nil, err
 	}
 
-	t, err := f.Settle(a, messages, now)
+	t, err := plan.Settle(pass, messages, now)
 	if err == nil {
-		f.noteUnseenSentinels(a, t.Faults)
+		plan.noteUnseenSentinels(pass, t.Faults)
 	}
 	return t, err
 }
 
 // noteUnseenSentinels reports sentinels that never occurred. The user may have given scaled values, not raw ones.
-func (f *Plan) noteUnseenSentinels(a *Pass, faults []decode.Fault) {
-	for _, s := range f.Streams {
+func (plan *Plan) noteUnseenSentinels(pass *Pass, faults []decode.Fault) {
+	for _, s := range plan.Streams {
 		for _, c := range s.Columns {
 			if c.NoValue != nil && !slices.ContainsFunc(faults, func(o decode.Fault) bool {
 				return o.Stream == s.Name && o.Column == c.Name && o.Reason == decode.NoValue
 			}) {
-				a.Note(model.NoValueMarker, s.Name, "stream `%s`: your no_value setting for column `%s` has excluded "+
-					"nothing yet, because no message had the value %s. That is fine if the code is rare. "+
-					"Otherwise check that you gave the number as the device sends it, before any scaling", s.Name,
+				pass.Note(model.NoValueMarker, s.Name,
+					"stream `%s`: your no_value setting for column `%s` has excluded "+
+						"nothing yet, because no message had the value %s. That is fine if the code is rare. "+
+						"Otherwise check that you gave the number as the device sends it, before any scaling", s.Name,
 					c.Name,
 					prose.Join(c.NoValue, render.NumberOrQuoted))
 			}
@@ -202,19 +204,20 @@ func (f *Plan) noteUnseenSentinels(a *Pass, faults []decode.Fault) {
 }
 
 // applySettings writes Settings into the mappings.
-func (f *Plan) applySettings(a *Pass, list []model.Setting) error {
+func (plan *Plan) applySettings(pass *Pass, list []model.Setting) error {
 	for i, s := range list {
-		drafts := slices.DeleteFunc(slices.Clone(f.Drafts), func(t *model.Draft) bool { return t.Stream != s.Stream })
+		drafts := slices.DeleteFunc(slices.Clone(plan.Drafts),
+			func(t *model.Draft) bool { return t.Stream != s.Stream })
 		var err error
 		switch {
 		case len(drafts) == 0:
-			err = f.noMapping(s.Stream)
+			err = plan.noMappingError(s.Stream)
 		case s.Column == model.TimeColumn:
 			if appliesTimeAt(list, i) {
-				err = a.setTime(drafts)
+				err = pass.setTime(drafts)
 			}
 		default:
-			err = a.setColumn(drafts, s)
+			err = pass.setColumn(drafts, s)
 		}
 		if err != nil {
 			return s.Refused(err)
@@ -223,10 +226,10 @@ func (f *Plan) applySettings(a *Pass, list []model.Setting) error {
 	return nil
 }
 
-// noMapping explains why a stream has no mapping.
-func (f *Plan) noMapping(stream string) error {
+// noMappingError explains why a stream has no mapping.
+func (plan *Plan) noMappingError(stream string) error {
 	var names []string
-	for _, t := range f.Drafts {
+	for _, t := range plan.Drafts {
 		if columns.Tags(t)[stream] != nil {
 			return errors.New("line protocol defines its own columns and timestamp. Convert values in pipeline.sql " +
 				"instead")
@@ -240,8 +243,8 @@ func (f *Plan) noMapping(stream string) error {
 }
 
 // Took reports whether a setting is for one of the plan's streams.
-func (f *Plan) Took(s model.Setting) bool {
-	return slices.ContainsFunc(f.Drafts, func(t *model.Draft) bool { return t.Stream == s.Stream })
+func (plan *Plan) Took(s model.Setting) bool {
+	return slices.ContainsFunc(plan.Drafts, func(t *model.Draft) bool { return t.Stream == s.Stream })
 }
 
 // maxSilence is the longest silence timeout. It is below the 30 days after which a device leaves the table of latest

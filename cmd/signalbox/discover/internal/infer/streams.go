@@ -108,13 +108,13 @@ func streamsOf(drafts []*model.Draft, batches []*column.Batch, declared map[stri
 	}
 
 	out = alerts.WithRestPeriods(out)
-	slices.SortStableFunc(out, func(x, y *model.Stream) int { return cmp.Compare(weight(y), weight(x)) })
+	slices.SortStableFunc(out, func(x, y *model.Stream) int { return cmp.Compare(displayRank(y), displayRank(x)) })
 	return out
 }
 
-// weight returns the rank of a stream for display, highest first. Streams with a main measurement come first, and then
-// those with more messages.
-func weight(s *model.Stream) (n int) {
+// displayRank returns the rank of a stream for display, highest first. Streams with a main measurement come first, and
+// then those with more messages.
+func displayRank(s *model.Stream) (n int) {
 	const mainValueWeight = 1 << 30
 	for _, t := range s.Drafts {
 		n += len(t.Samples)

@@ -16,9 +16,9 @@ import (
 // One value may be older than its message: a power meter repeats a gas meter's reading from an hour ago, even if that
 // meter is dead. The user can set the timestamp field of such a value.
 
-// setClock applies a COLUMN.time setting, by adding a column for the timestamp of that value. drafts are all drafts of
-// the stream, and having are those with the column.
-func (a *Pass) setClock(drafts, having []*model.Draft, s model.Setting) error {
+// setValueTime applies a COLUMN.time setting, by adding a column for the timestamp of that value. drafts are all drafts
+// of the stream, and having are those with the column.
+func (pass *Pass) setValueTime(drafts, having []*model.Draft, s model.Setting) error {
 	value := columnNamed(having[0], s.Column)
 	if value.Key || (&model.Stream{Drafts: drafts}).SendsChanges() {
 		return errors.New("key columns and Sparkplug B metrics cannot have their own timestamp")
@@ -32,14 +32,14 @@ func (a *Pass) setClock(drafts, having []*model.Draft, s model.Setting) error {
 		}
 	}
 
-	list, err := a.origins(drafts, s.Value, value.When)
+	list, err := pass.resolvePath(drafts, s.Value, value.When)
 	if err != nil {
 		return err
 	}
 	for _, p := range list {
 		row := p.Time.From
 		isRowTime := strings.Contains(row, p.from) || strings.Contains(row, ".*")
-		if !traits.OnlyTime(p.Draft) && isRowTime && !a.Settings.Says(s.Stream, model.TimeColumn, "from") {
+		if !traits.OnlyTime(p.Draft) && isRowTime && !pass.Settings.Says(s.Stream, model.TimeColumn, "from") {
 			return fmt.Errorf("%s is already the timestamp of the whole message. Choose another one for the message "+
 				"too, for example: %s", row,
 				model.Setting{Stream: s.Stream, Column: model.TimeColumn, Key: "from", Value: "received"})
@@ -50,12 +50,12 @@ func (a *Pass) setClock(drafts, having []*model.Draft, s model.Setting) error {
 		if p.column != nil {
 			c.When = p.column.When
 		}
-		if _, err := a.rawValues(p.Draft, c.Column); err != nil {
+		if _, err := pass.rawValues(p.Draft, c.Column); err != nil {
 			return err
 		}
 		p.Columns = append(p.Columns, c)
 
-		oldest, err := a.maxAge(p.Draft, c.Name)
+		oldest, err := pass.maxAge(p.Draft, c.Name)
 		if err != nil {
 			return err
 		}
@@ -69,8 +69,8 @@ func (a *Pass) setClock(drafts, having []*model.Draft, s model.Setting) error {
 }
 
 // maxAge returns the greatest age on receipt of the timestamps in a column.
-func (a *Pass) maxAge(t *model.Draft, column string) (oldest time.Duration, err error) {
-	tried, err := a.Decode(t.Mapping(), pivot.Messages(t))
+func (pass *Pass) maxAge(t *model.Draft, column string) (oldest time.Duration, err error) {
+	tried, err := pass.Decode(t.Mapping(), pivot.Messages(t))
 	if err != nil {
 		return 0, err
 	}
