@@ -25,14 +25,14 @@ type Description struct {
 	Known                     bool    // the last topic level names a value, not a device
 }
 
-// shortKeys expands Home Assistant's abbreviations.
-var shortKeys = map[string]string{"stat_t": "state_topic", "val_tpl": "value_template",
+// abbreviations expands Home Assistant's abbreviations.
+var abbreviations = map[string]string{"stat_t": "state_topic", "val_tpl": "value_template",
 	"unit_of_meas": "unit_of_measurement", "dev_cla": "device_class", "dev": "device", "cmps": "components"}
 
 // template finds the field that a value_template shows, as in {{ value_json.power | round(1) }}.
 var (
-	template = vocab.Compile(`value_json((?:\.\w+|\[\s*(?:'[^']+'|"[^"]+"|\d+)\s*\])+)`)
-	Wordy    = vocab.Compile(`\pL{3}`) // a meaningful name, unlike t1
+	fieldReference = vocab.Compile(`value_json((?:\.\w+|\[\s*(?:'[^']+'|"[^"]+"|\d+)\s*\])+)`)
+	Wordy          = vocab.Compile(`\pL{3}`) // a meaningful name, unlike t1
 )
 
 // Describes reports a topic on which a device may describe its values.
@@ -95,7 +95,7 @@ func Descriptions(messages []recording.Message) map[string][]Description {
 func FieldsByName(v *decode.Value) map[string]decode.Value {
 	out := map[string]decode.Value{}
 	for _, m := range v.Members {
-		out[cmp.Or(shortKeys[m.Key], m.Key)] = m
+		out[cmp.Or(abbreviations[m.Key], m.Key)] = m
 	}
 	return out
 }
@@ -127,15 +127,15 @@ func addEntity(out map[string][]Description, whole, part map[string]decode.Value
 	e := Description{Path: "$", Name: part["name"].Text, Class: part["device_class"].Text,
 		Unit: part["unit_of_measurement"].Text, Device: FieldsByName(&device)["name"].Text}
 	e.Name = strings.TrimSpace(strings.TrimPrefix(e.Name, e.Device))
-	if t := shownField(part["value_template"].Text); t != nil {
+	if t := outputField(part["value_template"].Text); t != nil {
 		for _, key := range strings.FieldsFunc(t[1], func(r rune) bool { return strings.ContainsRune(".[]'\" ", r) }) {
 			e.Path += payload.PathStep(key)
 		}
 	}
 
-	var followed bool
-	e.Divide, e.Plus, followed = parseScale(part["value_template"].Text)
-	if !followed {
+	var complete bool
+	e.Divide, e.Plus, complete = parseScale(part["value_template"].Text)
+	if !complete {
 		e.Formula = part["value_template"].Text
 		if e.Divide == 0 {
 			e.Unit = "" // the unit applies to the formula's result

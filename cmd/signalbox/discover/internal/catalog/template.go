@@ -16,16 +16,16 @@ import (
 // A mapping can reproduce a Home Assistant value_template that is linear in the raw number. Without its filters,
 // Jinja arithmetic parses as a Go expression.
 
-// rewriting is one replacement in the translation from Jinja to Go.
-type rewriting struct {
+// rewriteRule is one replacement in the translation from Jinja to Go.
+type rewriteRule struct {
 	from *regexp.Regexp
 	to   string
 }
 
 // linear is the function x*times + plus. NaN marks any other expression.
 type linear struct {
-	times, plus float64
-	partly      bool // only the factor holds for all inputs, as when a register is sign-converted
+	factor, offset float64
+	factorOnly     bool // only the factor holds for all inputs, as when a register is sign-converted
 }
 
 var (
@@ -36,18 +36,18 @@ var (
 	usesInput       = vocab.Compile(`\bx\b`)
 )
 
-// shownField finds the field that a template outputs. A field in a condition counts only if there is no other.
-func shownField(text string) []string {
+// outputField finds the field that a template outputs. A field in a condition counts only if there is no other.
+func outputField(text string) []string {
 	text = getField.ReplaceAllString(text, "[$1]")
-	if found := template.FindStringSubmatch(conditionClause.ReplaceAllString(text, " ")); found != nil {
+	if found := fieldReference.FindStringSubmatch(conditionClause.ReplaceAllString(text, " ")); found != nil {
 		return found
 	}
-	return template.FindStringSubmatch(text)
+	return fieldReference.FindStringSubmatch(text)
 }
 
-// toGo returns the replacements that turn a template into Go expressions. They name the raw number x, join conditional
-// branches with ||, and drop rounding and formatting.
-var toGo = sync.OnceValue(func() (out []rewriting) {
+// jinjaToGo returns the replacements that turn a template into Go expressions. They name the raw number x, join
+// conditional branches with ||, and drop rounding and formatting.
+var jinjaToGo = sync.OnceValue(func() (out []rewriteRule) {
 	for _, step := range [][2]string{
 		{`\s+`, " "},
 		{`\bx\b`, "own_x"},
@@ -63,12 +63,12 @@ var toGo = sync.OnceValue(func() (out []rewriting) {
 		{`\bif\b[^{}]*?\belse\b|\bor\b`, "||"},
 		{`\bif\b[^{}]*?\}\}`, "}}"},
 	} {
-		out = append(out, rewriting{regexp.MustCompile(step[0]), step[1]})
+		out = append(out, rewriteRule{regexp.MustCompile(step[0]), step[1]})
 	}
 	return out
 })
 
-var notLinear = linear{times: math.NaN()}
+var notLinear = linear{factor: math.NaN()}
 
 // maxFormula limits the length of an expression as variables are substituted.
 const maxFormula = 2000
@@ -76,10 +76,10 @@ const maxFormula = 2000
 // maxAssignments limits the set statements that are substituted.
 const maxAssignments = 8
 
-// parseScale derives a divisor and an offset from a template. divide is 0 if the number is unchanged. whole is false if
-// the template does more than scale the number.
-func parseScale(template string) (divide, plus float64, whole bool) {
-	for _, step := range toGo() {
+// parseScale derives a divisor and an offset from a template. divide is 0 if the number is unchanged. complete is false
+// if the template does more than scale the number.
+func parseScale(template string) (divide, plus float64, complete bool) {
+	for _, step := range jinjaToGo() {
 		template = step.from.ReplaceAllLiteralString(template, step.to)
 	}
 
@@ -97,31 +97,31 @@ func parseScale(template string) (divide, plus float64, whole bool) {
 		if expression, err := parser.ParseExpr(text); err == nil {
 			l = asLinear(expression)
 		}
-		if usesInput.MatchString(text) && (!math.IsNaN(l.times) || vocab.Calculates.MatchString(text)) {
-			all = all.or(l)
+		if usesInput.MatchString(text) && (!math.IsNaN(l.factor) || vocab.Calculates.MatchString(text)) {
+			all = all.mergeBranch(l)
 		}
 	}
 
-	switch sum := all.times + 1/all.times + all.plus; {
-	case all.times == 0, all.times == 1 && all.plus == 0:
-		return 0, 0, !all.partly
+	switch sum := all.factor + 1/all.factor + all.offset; {
+	case all.factor == 0, all.factor == 1 && all.offset == 0:
+		return 0, 0, !all.factorOnly
 	case math.IsNaN(sum) || math.IsInf(sum, 0):
 		return 0, 0, false
 	}
-	return Rounded(1 / all.times), Rounded(all.plus), !all.partly
+	return Rounded(1 / all.factor), Rounded(all.offset), !all.factorOnly
 }
 
-// or merges two branches. A branch that does not use x means "no value".
-func (l linear) or(o linear) linear {
+// mergeBranch merges two branches. A branch that does not use x means "no value".
+func (l linear) mergeBranch(o linear) linear {
 	switch {
-	case l.times == 0 && o.times == 0 && l != o:
-		return linear{plus: math.NaN()}
-	case l.times == 0:
+	case l.factor == 0 && o.factor == 0 && l != o:
+		return linear{offset: math.NaN()}
+	case l.factor == 0:
 		return o
-	case o.times == 0, l == o:
+	case o.factor == 0, l == o:
 		return l
-	case math.Abs(l.times) == math.Abs(o.times):
-		return linear{times: math.Abs(l.times), partly: true}
+	case math.Abs(l.factor) == math.Abs(o.factor):
+		return linear{factor: math.Abs(l.factor), factorOnly: true}
 	}
 	return notLinear
 }
@@ -137,27 +137,27 @@ func asLinear(e ast.Expr) linear {
 	case *ast.Ident:
 		switch e.Name {
 		case "x":
-			return linear{times: 1}
+			return linear{factor: 1}
 		case "abs":
-			return linear{plus: 1, partly: true}
+			return linear{offset: 1, factorOnly: true}
 		}
-		return linear{plus: math.NaN()}
+		return linear{offset: math.NaN()}
 	case *ast.SelectorExpr: // this.state
-		return linear{plus: math.NaN()}
+		return linear{offset: math.NaN()}
 	case *ast.BasicLit:
 		if f, err := strconv.ParseFloat(e.Value, 64); err == nil {
-			return linear{plus: f}
+			return linear{offset: f}
 		}
 	case *ast.ParenExpr:
 		return asLinear(e.X)
 	case *ast.UnaryExpr:
-		return linear{}.with(e.Op, asLinear(e.X))
+		return linear{}.apply(e.Op, asLinear(e.X))
 	case *ast.CallExpr:
 		if name, ok := e.Fun.(*ast.Ident); ok && len(e.Args) > 0 {
 			return linearCall(name.Name, e.Args)
 		}
 	case *ast.BinaryExpr:
-		return asLinear(e.X).with(e.Op, asLinear(e.Y))
+		return asLinear(e.X).apply(e.Op, asLinear(e.Y))
 	}
 	return notLinear
 }
@@ -169,27 +169,27 @@ func linearCall(function string, arguments []ast.Expr) linear {
 		return l
 	case "iif", "min", "max":
 		for _, other := range arguments[1:] {
-			l = l.or(asLinear(other))
+			l = l.mergeBranch(asLinear(other))
 		}
-		l.partly = l.partly || function != "iif"
+		l.factorOnly = l.factorOnly || function != "iif"
 		return l
 	}
 	return notLinear
 }
 
-func (l linear) with(op gotoken.Token, o linear) linear {
-	switch partly := l.partly || o.partly; {
+func (l linear) apply(op gotoken.Token, o linear) linear {
+	switch factorOnly := l.factorOnly || o.factorOnly; {
 	case op == gotoken.LOR:
-		return l.or(o)
-	case l.times != 0 && o.times != 0: // the two operands may be different fields
+		return l.mergeBranch(o)
+	case l.factor != 0 && o.factor != 0: // the two operands may be different fields
 	case op == gotoken.ADD:
-		return linear{l.times + o.times, l.plus + o.plus, partly}
+		return linear{l.factor + o.factor, l.offset + o.offset, factorOnly}
 	case op == gotoken.SUB:
-		return linear{l.times - o.times, l.plus - o.plus, partly}
+		return linear{l.factor - o.factor, l.offset - o.offset, factorOnly}
 	case op == gotoken.MUL:
-		return linear{l.times*o.plus + o.times*l.plus, l.plus * o.plus, partly}
-	case op == gotoken.QUO && o.times == 0:
-		return linear{l.times / o.plus, l.plus / o.plus, partly}
+		return linear{l.factor*o.offset + o.factor*l.offset, l.offset * o.offset, factorOnly}
+	case op == gotoken.QUO && o.factor == 0:
+		return linear{l.factor / o.offset, l.offset / o.offset, factorOnly}
 	}
 	return notLinear
 }

@@ -14,8 +14,9 @@ import (
 	"signalbox/edge/decode/frames"
 )
 
-// unpack adds columns for the values in binary frames of a known format, which gateways forward as encoded strings.
-func (a *drafter) unpack(t *model.Draft) {
+// addFrameColumns adds columns for the values in binary frames of a known format, which gateways forward as encoded
+// strings.
+func (dr *drafter) addFrameColumns(t *model.Draft) {
 	if len(t.Columns) > vocab.MaxColumns-payload.MaxPositions ||
 		slices.ContainsFunc(t.Columns, func(c model.Column) bool {
 			return vocab.DecodedIn.MatchString(c.From) || c.Name == "temperature"
@@ -29,22 +30,22 @@ func (a *drafter) unpack(t *model.Draft) {
 		if coding == "" || c.AsJSON || !strings.ContainsAny(c.From[:1], "$@") {
 			continue
 		}
-		format, found := a.formatOf(t.Stream, &c, coding)
+		format, found := dr.chooseFrameFormat(t.Stream, &c, coding)
 		if format == nil {
 			continue
 		}
 
 		if at := slices.IndexFunc(c.Stats.Times, func(m payload.TimedValue) bool {
-			_, err := frameOf(m.Text, coding, format)
+			_, err := decodeFrame(m.Text, coding, format)
 			return err != nil
 		}); at >= 0 {
-			a.Note(model.UndecodedBytes, t.Stream, "stream `%s`: field `%s` is decoded as %s, but some messages do "+
+			dr.Note(model.UndecodedBytes, t.Stream, "stream `%s`: field `%s` is decoded as %s, but some messages do "+
 				"not match that format (e.g. %s). If other kinds of devices send these, their values are missing or "+
 				"wrong. In that case, give each kind its own mapping in edge.yaml, selected by a `where` filter",
 				t.Stream, c.Name, format.Product, prose.Clean(c.Stats.Times[at].Text, 24))
 		} else if format.Name != "ble" {
 			// A BLE frame identifies its manufacturer, so only other formats can match by coincidence.
-			a.Note(model.UndecodedBytes, t.Stream, "stream `%s`: the bytes of field `%s` match the format of %s, and "+
+			dr.Note(model.UndecodedBytes, t.Stream, "stream `%s`: the bytes of field `%s` match the format of %s, and "+
 				"are decoded into %s. The match may be a coincidence. If this is another kind of device, remove "+
 				"these columns from edge.yaml", t.Stream,
 				c.Name, format.Product, traits.ColumnList(found))
@@ -62,13 +63,13 @@ func (a *drafter) unpack(t *model.Draft) {
 	}
 }
 
-// formatOf returns the frame format of a column and the values in it, or nil. If several formats fit, it takes the
-// first and reports the ambiguity.
-func (a *drafter) formatOf(stream string, c *model.Column, coding string) (*frames.Format, []model.Column) {
+// chooseFrameFormat returns the frame format of a column and the values in it, or nil. If several formats fit, it takes
+// the first and reports the ambiguity.
+func (dr *drafter) chooseFrameFormat(stream string, c *model.Column, coding string) (*frames.Format, []model.Column) {
 	var names []string
 	found := map[string][]model.Column{}
 	for _, f := range frames.Formats {
-		found[f.Name] = valuesIn(c.Stats.Times, coding, &f)
+		found[f.Name] = frameColumns(c.Stats.Times, coding, &f)
 		if found[f.Name] != nil {
 			names = append(names, f.Name)
 		}
@@ -79,10 +80,10 @@ func (a *drafter) formatOf(stream string, c *model.Column, coding string) (*fram
 
 	name := names[0]
 	subject := stream + "." + c.Name
-	if chosen := a.Formats[subject]; found[chosen] != nil {
+	if chosen := dr.Formats[subject]; found[chosen] != nil {
 		name = chosen
 	} else if len(names) > 1 {
-		a.Note(model.UndecodedBytes, stream, "the bytes of field `%s` (e.g. %s) fit several formats (%s), and are "+
+		dr.Note(model.UndecodedBytes, stream, "the bytes of field `%s` (e.g. %s) fit several formats (%s), and are "+
 			"decoded with the first one listed. To choose another, use %s", c.Name, prose.Clean(c.Stats.First(), 24),
 			strings.Join(names, ", "),
 			model.Override{Flag: "--decode", Value: subject + "=" + names[1]})
@@ -92,7 +93,7 @@ func (a *drafter) formatOf(stream string, c *model.Column, coding string) (*fram
 		found[name]
 }
 
-func frameOf(text, coding string, f *frames.Format) ([]frames.Value, error) {
+func decodeFrame(text, coding string, f *frames.Format) ([]frames.Value, error) {
 	frame, err := decode.Bytes(coding, text)
 	if err != nil {
 		return nil, err
@@ -100,14 +101,14 @@ func frameOf(text, coding string, f *frames.Format) ([]frames.Value, error) {
 	return f.Read(frame)
 }
 
-// valuesIn decodes strings as frames of one format, and returns a column per value, or nil if the format does not fit.
-// Bytes can fit a format by chance, so most frames must decode completely, none may hold an impossible value, and one
-// must hold several values.
-func valuesIn(texts []payload.TimedValue, coding string, f *frames.Format) (out []model.Column) {
+// frameColumns decodes strings as frames of one format, and returns a column per value, or nil if the format does not
+// fit. Bytes can fit a format by chance, so most frames must decode completely, none may hold an impossible value, and
+// one must hold several values.
+func frameColumns(texts []payload.TimedValue, coding string, f *frames.Format) (out []model.Column) {
 	unread := 0
 	most := 0
 	for _, m := range texts {
-		list, err := frameOf(m.Text, coding, f)
+		list, err := decodeFrame(m.Text, coding, f)
 		if err != nil {
 			unread++
 			continue

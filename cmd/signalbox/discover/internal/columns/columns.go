@@ -44,23 +44,23 @@ type StreamNames struct{ Used []string }
 // Draft decides the rows, paths, types and names of each group.
 func Draft(groups []*model.Group, in Input) Result {
 	in.Pivots = maps.Clone(in.Pivots)
-	a := &drafter{Input: in, StreamNames: StreamNames{slices.Clone(in.Taken)}}
+	dr := &drafter{Input: in, StreamNames: StreamNames{slices.Clone(in.Taken)}}
 	copies := make([]*model.Group, len(groups))
 	for i, g := range groups {
 		own := *g
 		copies[i] = &own
 	}
-	tables := a.drafts(copies)
-	inheritNames(in.Old, tables)
-	a.markFallbacks(tables)
-	return Result{tables, in.Pivots, a.Report}
+	drafts := dr.drafts(copies)
+	inheritNames(in.Old, drafts)
+	dr.markFallbacks(drafts)
+	return Result{drafts, in.Pivots, dr.Report}
 }
 
 // nameRemaining names positional values where it can, and reports the others.
-func (a *drafter) nameRemaining(t *model.Draft) {
+func (dr *drafter) nameRemaining(t *model.Draft) {
 	positional := namePositional(t) > 1 && (t.Format.Name == "csv" || t.Rows != "")
-	if (positional || slices.ContainsFunc(t.Sources, unnamed)) && !a.Settings.Says(t.Stream, "", "name") {
-		a.Note(model.UnnamedColumns, t.Stream, "topic `%s`: the messages are lists of unnamed values, so the columns "+
+	if (positional || slices.ContainsFunc(t.Sources, isUnnamedNumber)) && !dr.Settings.Says(t.Stream, "", "name") {
+		dr.Note(model.UnnamedColumns, t.Stream, "topic `%s`: the messages are lists of unnamed values, so the columns "+
 			"are numbered. To rename one, use --set %s.OLD.name=NEW. If a column holds the device ID, select it with "+
 			"--key %[2]s=COLUMN",
 			prose.Clean(model.TopicPattern(t.Levels), 50), t.Stream)
@@ -68,7 +68,7 @@ func (a *drafter) nameRemaining(t *model.Draft) {
 }
 
 // inheritNames gives devices the names that they have in old mappings.
-func inheritNames(old []decode.Mapping, tables []*model.Draft) {
+func inheritNames(old []decode.Mapping, drafts []*model.Draft) {
 	names := map[string]map[string]string{}
 	for _, m := range slices.Backward(old) {
 		for _, c := range m.Columns {
@@ -78,7 +78,7 @@ func inheritNames(old []decode.Mapping, tables []*model.Draft) {
 		}
 	}
 
-	for _, t := range tables {
+	for _, t := range drafts {
 		for i := range t.Columns {
 			if c := &t.Columns[i]; names[model.UpTo(model.TopicPattern(t.Levels), c.Column)] != nil {
 				c.Names = names[model.UpTo(model.TopicPattern(t.Levels), c.Column)]
@@ -88,19 +88,19 @@ func inheritNames(old []decode.Mapping, tables []*model.Draft) {
 }
 
 // markFallbacks marks the drafts whose topic is first matched by a mapping for another format.
-func (a *drafter) markFallbacks(tables []*model.Draft) {
+func (dr *drafter) markFallbacks(drafts []*model.Draft) {
 	firsts := map[string]payload.Format{}
 	lenient := map[string]bool{}
-	for _, t := range slices.Backward(tables) {
+	for _, t := range slices.Backward(drafts) {
 		firsts[model.TopicFilter(t.Levels)] = t.Format
 		// A mapping that shares its topic or has a filter may accept another format.
 		lenient[model.TopicFilter(t.Levels)] = lenient[model.TopicFilter(t.Levels)] || t.Shared || t.Where != ""
 	}
 
-	for _, t := range tables {
+	for _, t := range drafts {
 		first := firsts[model.TopicFilter(t.Levels)]
 		strictJSON := first.Name == "json" && first.Packed != "protobuf" && !lenient[model.TopicFilter(t.Levels)]
 		otherFormat := first.Packed != t.Format.Packed || (t.Format.Name != "json" && t.Format.Name != "line_protocol")
-		t.Fallback = a.existingMapping(t.Levels) != nil || (strictJSON && otherFormat)
+		t.Fallback = dr.existingMapping(t.Levels) != nil || (strictJSON && otherFormat)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // namePositional names the only value of a line or list, and the unit beside it, as in [time, 3.5, "L/min"]. It returns
 // the number of unnamed values.
 func namePositional(t *model.Draft) int {
-	nameByWords(t)
+	nameByLabels(t)
 
 	var rest, units, texts []*model.Candidate
 	for i := range t.Sources {
@@ -64,23 +64,23 @@ func namePositional(t *model.Draft) int {
 	return 1
 }
 
-// unnamed reports a number in a list that is known only by its position.
-func unnamed(s model.Candidate) bool {
+// isUnnamedNumber reports a number in a list that is known only by its position.
+func isUnnamedNumber(s model.Candidate) bool {
 	last := len(s.Names) - 1
 	_, listed := model.ListOf(s.From)
 	if !listed || last < 1 || !vocab.Digits.MatchString(s.Names[last]) {
 		return false
 	}
 	list := s.Names[last-1]
-	vague := vocab.AnyValues.MatchString(list) || (s.Names[last] == longList && !vocab.NamesQuantity(list))
+	vague := vocab.AnyValues.MatchString(list) || (s.Names[last] == longListPosition && !vocab.NamesQuantity(list))
 	return vague && s.Stats.ColumnType("") == "DOUBLE" && !slices.ContainsFunc(s.Names[:last-1], vocab.NamesQuantity)
 }
 
-// longList is the position from which a list needs column names, even if its own name is not generic.
-const longList = "9"
+// longListPosition is the position from which a list needs column names, even if its own name is not generic.
+const longListPosition = "9"
 
-// nameByWords names the values of a line after the constant labels before them, as in b7,temp,21.5,bar,2.1.
-func nameByWords(t *model.Draft) {
+// nameByLabels names the values of a line after the constant labels before them, as in b7,temp,21.5,bar,2.1.
+func nameByLabels(t *model.Draft) {
 	var named []int
 	numbers := 0
 	for i := 1; i < len(t.Sources); i++ {
@@ -99,13 +99,13 @@ func nameByWords(t *model.Draft) {
 				named = append(named, i)
 				numbers = numbers + 1
 			}
-		} else if follows && (numbers > 1 || inPairs(t)) {
+		} else if follows && (numbers > 1 || hasLabelValuePairs(t)) {
 			named = append(named, i)
 		}
 	}
 
 	// A single word before a number may be the name of the device.
-	if numbers < 2 && (len(named) < 2 || !inPairs(t)) {
+	if numbers < 2 && (len(named) < 2 || !hasLabelValuePairs(t)) {
 		return
 	}
 
@@ -116,8 +116,8 @@ func nameByWords(t *model.Draft) {
 	}
 }
 
-// inPairs reports lines in which constant labels and values alternate, as in s|free|d|209|b|85.
-func inPairs(t *model.Draft) bool {
+// hasLabelValuePairs reports lines in which constant labels and values alternate, as in s|free|d|209|b|85.
+func hasLabelValuePairs(t *model.Draft) bool {
 	for i := 0; i < len(t.Sources); i += 2 {
 		if v := t.Sources[i].Stats; len(v.Distinct) != 1 || v.Words != v.Count {
 			return false

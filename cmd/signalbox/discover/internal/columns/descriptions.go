@@ -18,11 +18,11 @@ import (
 // Home Assistant discovery messages describe each value: its topic, field, name, unit and device name. Homie and
 // Wiren Board publish the unit of a topic on a subtopic.
 
-// describedAs returns the parts of a value's description on which all devices of a draft agree.
-func (a *drafter) describedAs(t *model.Draft, path string) (e catalog.Description) {
+// commonDescription returns the parts of a value's description on which all devices of a draft agree.
+func (dr *drafter) commonDescription(t *model.Draft, path string) (e catalog.Description) {
 	first := true
 	for _, s := range t.Samples[:min(len(t.Samples), payload.MaxDistinct)] {
-		list := a.Described[catalog.BirthOf(s.Topic)]
+		list := dr.Described[catalog.BirthOf(s.Topic)]
 		i := slices.IndexFunc(list, func(x catalog.Description) bool { return x.Path == path })
 		// Prefer the description of the value itself to those of values derived from it.
 		i = max(i, slices.IndexFunc(list, func(x catalog.Description) bool {
@@ -61,7 +61,7 @@ func (a *drafter) describedAs(t *model.Draft, path string) (e catalog.Descriptio
 	}
 
 	twice := len(t.Samples) > 0 &&
-		slices.ContainsFunc(a.Described[catalog.BirthOf(t.Samples[0].Topic)], func(x catalog.Description) bool {
+		slices.ContainsFunc(dr.Described[catalog.BirthOf(t.Samples[0].Topic)], func(x catalog.Description) bool {
 			return x.Path != path && x.Class == e.Class
 		})
 	// The class names a value only if no other value has it: tx and rx are both a data_size.
@@ -71,11 +71,11 @@ func (a *drafter) describedAs(t *model.Draft, path string) (e catalog.Descriptio
 	return e
 }
 
-// ofOneDevice reports topics that belong to one device, according to the user or to descriptions of most of them.
-func (a *drafter) ofOneDevice(list []*model.Group) bool {
+// belongToOneDevice reports topics that belong to one device, according to the user or to descriptions of most of them.
+func (dr *drafter) belongToOneDevice(list []*model.Group) bool {
 	var names []string
 	for _, g := range list {
-		if e := a.Described[g.Samples[0].Topic]; len(e) > 0 && e[0].Device != "" {
+		if e := dr.Described[g.Samples[0].Topic]; len(e) > 0 && e[0].Device != "" {
 			names = append(names, e[0].Device)
 		}
 	}
@@ -84,12 +84,12 @@ func (a *drafter) ofOneDevice(list []*model.Group) bool {
 }
 
 // deviceNames maps the IDs at a topic level to their display names, or returns nil unless they are one-to-one.
-func (a *drafter) deviceNames(t *model.Draft, at int) map[string]string {
+func (dr *drafter) deviceNames(t *model.Draft, at int) map[string]string {
 	out := map[string]string{}
 	ids := map[string]string{}
 	for _, s := range t.Samples {
 		parts := strings.Split(s.Topic, "/")
-		for _, e := range a.Described[s.Topic] {
+		for _, e := range dr.Described[s.Topic] {
 			id, name := parts[at], prose.Clean(e.Device, 100)
 			if name == "" || !utf8.ValidString(id) || t.Levels[at].Name == "domain" {
 				continue
@@ -147,16 +147,16 @@ func shareNames(list []*model.Draft) {
 }
 
 // nameSources applies the names and units that devices describe. A meaningful field name is kept.
-func (a *drafter) nameSources(t *model.Draft) {
+func (dr *drafter) nameSources(t *model.Draft) {
 	for i := range t.Sources {
 		s := &t.Sources[i]
-		if len(a.Described) == 0 {
+		if len(dr.Described) == 0 {
 			continue
 		}
 
-		e := a.describedAs(t, s.From)
+		e := dr.commonDescription(t, s.From)
 		if e.Formula != "" {
-			a.Note(model.ScaleUnknown, t.Stream, "topic `%s`: the device asks Home Assistant to convert field `%s` "+
+			dr.Note(model.ScaleUnknown, t.Stream, "topic `%s`: the device asks Home Assistant to convert field `%s` "+
 				"with the template `%s`. Signalbox cannot apply all of that template, so its values may differ from "+
 				"those in Home Assistant. If they do, add the conversion to the tables in pipeline.sql",
 				prose.Clean(model.TopicPattern(t.Levels), 50),
@@ -174,7 +174,7 @@ func (a *drafter) nameSources(t *model.Draft) {
 		s.Plus = e.Plus
 
 		if e.Unlike != "" {
-			a.Note(model.ScaleUnknown, t.Stream, "topic `%s`: devices declare different units or scales for field "+
+			dr.Note(model.ScaleUnknown, t.Stream, "topic `%s`: devices declare different units or scales for field "+
 				"`%s`, so one column mixes them. To convert the values of topic `%s`, give it its own mapping in "+
 				"edge.yaml, with a divisor (`divide`) on that column", prose.Clean(model.TopicPattern(t.Levels),
 				50), prose.Clean(s.From, 60),

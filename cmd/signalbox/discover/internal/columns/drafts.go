@@ -15,25 +15,25 @@ import (
 	"signalbox/edge/decode"
 )
 
-// finish chooses the event time, column names and types for the drafts of one stream.
-func (a *drafter) finish(list []*model.Draft) {
+// buildColumns chooses the event time, column names and types for the drafts of one stream.
+func (dr *drafter) buildColumns(list []*model.Draft) {
 	var taken []string
 	var sources []model.Candidate
 	for _, t := range list {
-		a.nameSources(t)
+		dr.nameSources(t)
 		applyProfile(t)
 		splitStrings(t)
-		*t = *a.WithTime(t)
-		a.nameRemaining(t)
+		*t = *dr.WithTime(t)
+		dr.nameRemaining(t)
 
 		if len(t.Sources) > vocab.MaxColumns {
-			a.Note(model.ValueLost, t.Stream, "topic `%s` has %d fields; only the first %d get columns. "+
+			dr.Note(model.ValueLost, t.Stream, "topic `%s` has %d fields; only the first %d get columns. "+
 				"If you need another field, replace an unneeded column in edge.yaml and pipeline.sql",
 				prose.Clean(model.TopicPattern(t.Levels), 80), len(t.Sources), vocab.MaxColumns)
 			t.Sources = t.Sources[:vocab.MaxColumns]
 		}
 
-		a.addTopicColumns(t)
+		dr.addTopicColumns(t)
 		addRecordKey(t)
 		for _, c := range t.Columns {
 			taken = append(taken, c.Name)
@@ -66,12 +66,12 @@ func (a *drafter) finish(list []*model.Draft) {
 	for _, t := range list {
 		for _, s := range t.Sources {
 			c := naming.NewColumn(t, s, names[0])
-			a.chooseDecimalMark(t.Stream, &c, sources)
+			dr.chooseDecimalMark(t.Stream, &c, sources)
 			t.Columns = append(t.Columns, c)
 			names = names[1:]
 		}
 
-		a.unpack(t)
+		dr.addFrameColumns(t)
 		findExponents(t)
 		slices.SortStableFunc(t.Columns, func(x, y model.Column) int { return cmp.Compare(x.SortOrder(), y.SortOrder()) })
 	}
@@ -92,7 +92,7 @@ func firstEquivalents(list []*model.Draft) (first []int) {
 				if p.t == t {
 					return false
 				}
-				return (sameMeasurement(&p.s, &s) && disjoint(p.t, t)) || sameDeviceKey(&p.s, &s)
+				return (sameMeasurement(&p.s, &s) && haveDisjointDevices(p.t, t)) || sameDeviceKey(&p.s, &s)
 			})
 			all = append(all, place{t, s})
 			if at < 0 {
@@ -105,7 +105,7 @@ func firstEquivalents(list []*model.Draft) (first []int) {
 }
 
 func sameMeasurement(s, o *model.Candidate) bool {
-	sameName := ownName(s) == ownName(o) && aspectOf(s.Names) == aspectOf(o.Names)
+	sameName := qualifiedName(s) == qualifiedName(o) && qualifiersOf(s.Names) == qualifiersOf(o.Names)
 	return sameName && s.Stats.ColumnType("") == o.Stats.ColumnType("") && s.Stats.Unit == o.Stats.Unit
 }
 
@@ -118,8 +118,9 @@ func sameDeviceKey(s *model.Candidate, o *model.Candidate) bool {
 	return sameKey && shared && max(len(s.Stats.Distinct), len(o.Stats.Distinct)) > 1
 }
 
-// ownName returns the field name of a source. A generic name, such as "unit", is prefixed with that of its parent.
-func ownName(s *model.Candidate) string {
+// qualifiedName returns the field name of a source. A generic name, such as "unit", is prefixed with that of its
+// parent.
+func qualifiedName(s *model.Candidate) string {
 	last := len(s.Names) - 1
 	if name := vocab.Snake(s.Names[last]); last == 0 || !slices.Contains(vocab.GenericNames(), name) ||
 		vocab.GenericValue.MatchString(name) {
@@ -128,8 +129,8 @@ func ownName(s *model.Candidate) string {
 	return vocab.Snake(s.Names[last-1] + "_" + s.Names[last])
 }
 
-// disjoint reports whether two drafts have no device in common.
-func disjoint(t *model.Draft, o *model.Draft) bool {
+// haveDisjointDevices reports whether two drafts have no device in common.
+func haveDisjointDevices(t *model.Draft, o *model.Draft) bool {
 	device := func(t *model.Draft, topic string) (out string) {
 		out = t.Name
 		for i, part := range strings.Split(topic, "/") {
@@ -150,7 +151,7 @@ func disjoint(t *model.Draft, o *model.Draft) bool {
 
 // addTopicColumns adds a column for each variable level of the topic, and one for a device name that is only part of a
 // level.
-func (a *drafter) addTopicColumns(t *model.Draft) {
+func (dr *drafter) addTopicColumns(t *model.Draft) {
 	for i, l := range t.Levels {
 		if !l.Variable || l.Name == model.AnyLevel || l.Name == model.TimeColumn {
 			continue
@@ -180,8 +181,8 @@ func (a *drafter) addTopicColumns(t *model.Draft) {
 		c := decode.Column{Name: name, From: "{" + l.Name + "}", Type: "STRING"}
 		if behind := model.TopicPattern(t.Levels[i+1:]); behind != "" && i == t.DeviceDepth()-1 && AreStates(t.Group) {
 			c.From += "/" + behind
-		} else if !l.Rest && len(a.Described) > 0 {
-			c.Names = a.deviceNames(t, i)
+		} else if !l.Rest && len(dr.Described) > 0 {
+			c.Names = dr.deviceNames(t, i)
 		}
 		t.Columns = append(t.Columns,
 			model.Column{Column: c, Stats: v, Key: key, InTopic: true, KeyFixed: l.UserSet || t.Profile.Keys() != nil,
@@ -199,16 +200,16 @@ func (a *drafter) addTopicColumns(t *model.Draft) {
 	}
 }
 
-// aspectOf returns the qualifiers before the last name. They keep battery/voltage apart from grid/voltage, even if
+// qualifiersOf returns the qualifiers before the last name. They keep battery/voltage apart from grid/voltage, even if
 // different devices send them.
-func aspectOf(names []string) (said string) {
+func qualifiersOf(names []string) (qualifiers string) {
 	for word := range strings.SplitSeq(vocab.Snake(strings.Join(names[:len(names)-1], "_")), "_") {
 		has := func(family map[string]bool) bool { return family[word] }
 		if slices.ContainsFunc(vocab.FamiliesOfValues(), has) || slices.ContainsFunc(vocab.FamiliesOfParts(), has) {
-			said += word + " "
+			qualifiers += word + " "
 		}
 	}
-	return said
+	return qualifiers
 }
 
 // AreStates reports whether all messages have the field by which their profile recognizes a device's state.

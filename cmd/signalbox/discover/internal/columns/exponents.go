@@ -13,17 +13,17 @@ import (
 // phaseValue matches SunSpec per-phase values and captures the letter of their scale factor: AphB, PhVphA, PPVphAB.
 var phaseValue = vocab.Compile(`^(?:Ph|PP)?([AV])ph[ABC]{1,2}$`)
 
-// isScaledBy reports whether an exponent field applies to the field member. of is the prefix of the exponent's name,
+// isScaledBy reports whether an exponent field applies to the field member. prefix is the start of the exponent's name,
 // and may be empty.
-func isScaledBy(member, of string) bool {
+func isScaledBy(member, prefix string) bool {
 	if m := phaseValue.FindStringSubmatch(member); m != nil {
-		return strings.EqualFold(m[1], of)
+		return strings.EqualFold(m[1], prefix)
 	}
 	// A one-letter prefix must match the whole name: A_SF does not scale current_a.
-	if len(of) < 2 {
-		return vocab.Snake(member) == of || (of == "" && vocab.GenericValue.MatchString(member))
+	if len(prefix) < 2 {
+		return vocab.Snake(member) == prefix || (prefix == "" && vocab.GenericValue.MatchString(member))
 	}
-	return strings.HasSuffix("_"+vocab.Snake(member), "_"+of)
+	return strings.HasSuffix("_"+vocab.Snake(member), "_"+prefix)
 }
 
 const maxExponent = 9

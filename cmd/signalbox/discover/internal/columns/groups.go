@@ -17,7 +17,7 @@ import (
 )
 
 // drafts builds the drafts for all groups, in the order in which an agent must try their mappings.
-func (a *drafter) drafts(all []*model.Group) []*model.Draft {
+func (dr *drafter) drafts(all []*model.Group) []*model.Draft {
 	var plain, whole []*model.Group
 	var out []*model.Draft
 	for _, g := range all {
@@ -28,7 +28,7 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 			addRecordKey(t)
 			// Line protocol names its own streams, so reserve those names.
 			for name := range Tags(t) {
-				a.Used = append(a.Used, name)
+				dr.Used = append(dr.Used, name)
 			}
 			out = append(out, t)
 		case g.IsSingleValue(), isListOfDevice(g, all):
@@ -43,40 +43,40 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 	for _, g := range whole {
 		// A keyless group directly follows the group that it was split from.
 		if g.Keyless != "" {
-			base = a.Unique(base + "_other")
-			a.Note(model.KeyUnproven, base, "some messages on topic `%s` lack the device ID (field `%s`) and have "+
+			base = dr.Unique(base + "_other")
+			dr.Note(model.KeyUnproven, base, "some messages on topic `%s` lack the device ID (field `%s`) and have "+
 				"different fields from the other messages, so they are stored in a separate stream, `%s`. "+
 				"If they should belong to a device, make the sender include the ID",
 				prose.Clean(model.TopicPattern(g.Levels), 80), prose.Clean(g.Keyless, 40), base)
 		} else {
-			base = a.streamName(g.Levels, g)
+			base = dr.streamName(g.Levels, g)
 		}
 
-		names, said := a.Pivots[base]
-		g.InRows = said && len(names) == 0
+		names, hasPivot := dr.Pivots[base]
+		g.InRows = hasPivot && len(names) == 0
 		// Without the pivot, the group's lists may get streams with other names.
 		if g.InRows {
-			delete(a.Pivots, base)
+			delete(dr.Pivots, base)
 		}
 
-		list := flatten.Drafts(g, &a.Report)
+		list := flatten.Drafts(g, &dr.Report)
 		for i, t := range list {
 			oneOfSeveral := i > 0 || (len(list) > 1 && len(t.Suffix) > 0)
 			t.Stream = base
 			if oneOfSeveral || (vocab.QuantityAt(t.Suffix) >= 0 && !vocab.NamesQuantity(base)) {
-				t.Stream = a.Unique(base + "_" + draftRowsName(t, list))
+				t.Stream = dr.Unique(base + "_" + draftRowsName(t, list))
 			}
-			if _, own := a.Pivots[t.Stream]; g.InRows && !own {
-				a.Pivots[t.Stream] = nil
+			if _, own := dr.Pivots[t.Stream]; g.InRows && !own {
+				dr.Pivots[t.Stream] = nil
 			}
 
-			a.finish([]*model.Draft{t})
+			dr.buildColumns([]*model.Draft{t})
 			useGatewayTime(t)
 			out = append(append(out, t), repeatedDrafts(t)...)
 		}
 	}
 
-	out = a.limitStreams(append(out, a.draftsOfSingleValues(plain)...))
+	out = dr.limitStreams(append(out, dr.draftsOfSingleValues(plain)...))
 	joinDepths(out)
 	shareNames(out)
 	labelIDs(out)
@@ -107,7 +107,7 @@ func SqlBytes(t *model.Draft) int {
 
 // limitStreams replaces the rarest streams with one that stores their messages as strings, if there are too many
 // streams for an agent or for one SQL file.
-func (a *drafter) limitStreams(list []*model.Draft) []*model.Draft {
+func (dr *drafter) limitStreams(list []*model.Draft) []*model.Draft {
 	messages := map[string]int{}
 	bytes := map[string]int{}
 	for _, t := range list {
@@ -129,13 +129,13 @@ func (a *drafter) limitStreams(list []*model.Draft) []*model.Draft {
 	}
 
 	kept = min(kept, MaxStreams-1)
-	a.Note(model.ValueLost, "", "there are %d kinds of messages. The %d most frequent have streams of their own, the "+
+	dr.Note(model.ValueLost, "", "there are %d kinds of messages. The %d most frequent have streams of their own, the "+
 		"others are stored as strings in a stream named \"others\". To decode those, run discover on fewer topics "+
 		"with --topic",
 		len(names), kept)
 
 	rest := &model.Draft{Group: &model.Group{Levels: []model.Level{{Variable: true, Rest: true, Name: "#"}},
-		Format: payload.Format{Name: "text"}}, Stream: a.Unique("others"), Time: decode.Time{From: "received"}}
+		Format: payload.Format{Name: "text"}}, Stream: dr.Unique("others"), Time: decode.Time{From: "received"}}
 	topic := &payload.Stats{}
 	text := &payload.Stats{}
 	list = slices.DeleteFunc(list, func(t *model.Draft) bool {
@@ -260,7 +260,7 @@ func addRecordKey(t *model.Draft) {
 		key := decode.RecordText(s.Key)
 		v.Add(decode.Value{Kind: decode.Text, Text: key}, s.At)
 		seen[key] = true
-		redundant = redundant && carries(&s, key)
+		redundant = redundant && messageContains(&s, key)
 	}
 
 	if redundant || float64(v.Count) < minRecordsPerKey*float64(len(seen)) {
@@ -275,8 +275,8 @@ func addRecordKey(t *model.Draft) {
 // minRecordsPerKey is the average above which record keys repeat by design, and not through redelivery.
 const minRecordsPerKey = 1.5
 
-// carries reports whether a topic level, a field or a tag of a message has this value.
-func carries(s *payload.Sample, value string) bool {
+// messageContains reports whether a topic level, a field or a tag of a message has this value.
+func messageContains(s *payload.Sample, value string) bool {
 	var inField func(decode.Value) bool
 	inField = func(v decode.Value) bool { return v.Text == value || slices.ContainsFunc(v.Members, inField) }
 	inTag := strings.Contains(s.Lines, "="+value+",") || strings.Contains(s.Lines, "="+value+" ")

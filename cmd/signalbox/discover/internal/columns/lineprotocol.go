@@ -44,11 +44,12 @@ func Tags(t *model.Draft) map[string]map[string]bool {
 // addTopicTags adds a column for each variable topic level that the lines do not already contain.
 func addTopicTags(t *model.Draft) {
 	for i, l := range t.Levels {
-		says := func(s payload.Sample) bool {
+		containsLevel := func(s payload.Sample) bool {
 			parts := strings.Split(s.Topic, "/")
 			return i < len(parts) && strings.Contains(s.Lines, parts[i])
 		}
-		if !l.Variable || l.Rest || !slices.ContainsFunc(t.Samples, func(s payload.Sample) bool { return !says(s) }) {
+		if !l.Variable || l.Rest || !slices.ContainsFunc(t.Samples,
+			func(s payload.Sample) bool { return !containsLevel(s) }) {
 			continue
 		}
 

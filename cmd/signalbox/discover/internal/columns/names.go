@@ -14,9 +14,9 @@ import (
 )
 
 // streamName names a stream after the last meaningful fixed level of its topic.
-func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
-	if old := a.existingMapping(g.Levels); old != nil && old.Stream != "" {
-		return a.Unique(old.Stream + "_other")
+func (dr *drafter) streamName(levels []model.Level, g *model.Group) string {
+	if old := dr.existingMapping(g.Levels); old != nil && old.Stream != "" {
+		return dr.Unique(old.Stream + "_other")
 	}
 
 	var parts []string
@@ -35,7 +35,7 @@ func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
 				name = d.Name + "_" + l.Text
 			}
 		}
-		return a.Unique(vocab.Snake(strings.ToLower(name)))
+		return dr.Unique(vocab.Snake(strings.ToLower(name)))
 	}
 
 	if len(parts) == 0 {
@@ -65,9 +65,9 @@ func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
 		parts[from] = "devices"
 	}
 
-	for ; from > 0 && slices.Contains(a.Used, vocab.Snake(strings.Join(parts[from:], "_"))); from-- {
+	for ; from > 0 && slices.Contains(dr.Used, vocab.Snake(strings.Join(parts[from:], "_"))); from-- {
 	}
-	return a.Unique(vocab.Snake(strings.Join(parts[from:], "_")))
+	return dr.Unique(vocab.Snake(strings.Join(parts[from:], "_")))
 }
 
 // Unique reserves a stream name that collides with no other stream or its tables.
@@ -87,11 +87,11 @@ func (a *StreamNames) Unique(name string) string {
 }
 
 // existingMapping returns the first existing mapping with the same topic filter, or nil.
-func (a *drafter) existingMapping(levels []model.Level) *decode.Mapping {
-	if at := slices.IndexFunc(a.Old, func(m decode.Mapping) bool {
+func (dr *drafter) existingMapping(levels []model.Level) *decode.Mapping {
+	if at := slices.IndexFunc(dr.Old, func(m decode.Mapping) bool {
 		return model.TopicFilter(model.LevelsOf(m.Topic)) == model.TopicFilter(levels)
 	}); at >= 0 {
-		return &a.Old[at]
+		return &dr.Old[at]
 	}
 	return nil
 }

@@ -26,8 +26,8 @@ func piecesWithComma(text string) []vocab.Piece {
 	return list
 }
 
-// thousands matches numbers whose separator may be a decimal or a thousands separator.
-var thousands = vocab.Compile(`^[+-]?[1-9]\d{0,2}[.,]\d{3}([^\d.,].*)?$`)
+// ambiguousSeparator matches numbers whose separator may be a decimal or a thousands separator.
+var ambiguousSeparator = vocab.Compile(`^[+-]?[1-9]\d{0,2}[.,]\d{3}([^\d.,].*)?$`)
 
 // maxWithFixedDecimals bounds the values that are assumed never to need a thousands separator.
 const maxWithFixedDecimals = 100
@@ -36,7 +36,7 @@ const maxWithFixedDecimals = 100
 func showsDecimalMark(v *payload.Stats, mark string) bool {
 	quotedFraction := v.Quoted > 0 && !v.Integers && v.Localized+v.Units == 0
 	pointWithUnit := v.Units > 0 && v.Decimal == "" && strings.Contains(v.First(), ".")
-	usesPoint := quotedFraction || (pointWithUnit && !thousands.MatchString(v.First()))
+	usesPoint := quotedFraction || (pointWithUnit && !ambiguousSeparator.MatchString(v.First()))
 	if mark == "." && usesPoint {
 		return true
 	}
@@ -46,13 +46,13 @@ func showsDecimalMark(v *payload.Stats, mark string) bool {
 // hasUnambiguous reports whether a value contains the separator and can be read in only one way.
 func hasUnambiguous(v *payload.Stats, mark string) bool {
 	return slices.ContainsFunc(v.Distinct, func(text string) bool {
-		return strings.Contains(text, mark) && !thousands.MatchString(text)
+		return strings.Contains(text, mark) && !ambiguousSeparator.MatchString(text)
 	})
 }
 
 // chooseDecimalMark decides what a value such as 1,234 means when no other value of the column shows it. It uses the
 // device's other fields as evidence.
-func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.Candidate) {
+func (dr *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.Candidate) {
 	uses := func(decimal string) bool {
 		return slices.ContainsFunc(all, func(s model.Candidate) bool { return showsDecimalMark(s.Stats, decimal) })
 	}
@@ -75,7 +75,7 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 	word := "comma"
 	other := "."
 	pointMayGroup := func() bool {
-		if quotedField && !vocab.Position.MatchString(c.Name) && measureWithComma(all) {
+		if quotedField && !vocab.Position.MatchString(c.Name) && usesDecimalComma(all) {
 			return true
 		}
 		if c.Unit == "" {
@@ -98,12 +98,13 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 
 	if hasUnambiguous(c.Stats, mark) {
 		points := func(s model.Candidate) bool {
-			plainNumber := s.Stats.Numbers > 0 || (s.Stats.Quoted > 0 && !thousands.MatchString(s.Stats.First()))
+			plainNumber := s.Stats.Numbers > 0 ||
+				(s.Stats.Quoted > 0 && !ambiguousSeparator.MatchString(s.Stats.First()))
 			return !s.Stats.Integers && plainNumber && s.Stats.Localized+s.Stats.Units == 0
 		}
 		mayBeTwoValues := mark == "," && c.Unit == "" && !c.Stats.CommaCertain
 		if mayBeTwoValues && slices.ContainsFunc(all, points) {
-			a.Note(model.NumberFormat, stream, "column `%s` has values such as `%s`. The comma is read as a decimal "+
+			dr.Note(model.NumberFormat, stream, "column `%s` has values such as `%s`. The comma is read as a decimal "+
 				"separator, although the device's other numbers use a point. If these are two values, give each a "+
 				"column in edge.yaml, using part() as described in docs/mapping.md", c.Name,
 				prose.Clean(c.Stats.Distinct[at], 30))
@@ -111,14 +112,15 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 		return
 	}
 
-	separatesThousands := uses(other) || c.Units != nil || slices.ContainsFunc(c.Stats.Distinct, hundreds.MatchString)
+	separatesThousands := uses(other) || c.Units != nil ||
+		slices.ContainsFunc(c.Stats.Distinct, threeDigitNumber.MatchString)
 	role := "decimal"
 	opposite := other
 	if separatesThousands {
 		role = "thousands"
 		opposite = mark
 	}
-	a.Note(model.NumberFormat, stream, "column `%s` has values such as `%s`, in which the %s could separate decimals "+
+	dr.Note(model.NumberFormat, stream, "column `%s` has values such as `%s`, in which the %s could separate decimals "+
 		"or thousands. It is read as a %s separator. If that is wrong, use %s",
 		c.Name, prose.Clean(c.Stats.Distinct[at], 30), word, role,
 		model.Setting{Stream: stream, Column: c.Name, Key: "decimal", Value: opposite})
@@ -138,11 +140,11 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 	}
 }
 
-// hundreds matches numbers that are just too small for a thousands separator, such as 992 beside 1,001.
-var hundreds = vocab.Compile(`^-?[1-9]\d\d([^\d.,]|$)`)
+// threeDigitNumber matches numbers that are just too small for a thousands separator, such as 992 beside 1,001.
+var threeDigitNumber = vocab.Compile(`^-?[1-9]\d\d([^\d.,]|$)`)
 
-// measureWithComma reports whether a changing field has a decimal comma, and no string clearly has a decimal point.
-func measureWithComma(all []model.Candidate) bool {
+// usesDecimalComma reports whether a changing field has a decimal comma, and no string clearly has a decimal point.
+func usesDecimalComma(all []model.Candidate) bool {
 	comma := func(s model.Candidate) bool {
 		return s.Stats.Decimal == "," && len(s.Stats.Distinct) > 2 && hasUnambiguous(s.Stats, ",")
 	}
@@ -154,6 +156,6 @@ func measureWithComma(all []model.Candidate) bool {
 // may have one, but 1.020 kW beside 993 W does not.
 func mayHaveThousands(s *payload.Stats, text string) bool {
 	_, unit, _, _ := payload.ParseQuantity(text)
-	return thousands.MatchString(text) &&
+	return ambiguousSeparator.MatchString(text) &&
 		cmp.Or(s.Multiples[unit], 1) <= min(1, slices.Min(slices.Collect(maps.Values(s.Multiples))))
 }

@@ -74,10 +74,10 @@ func applyValueProfile(f catalog.ValueProfile, s *model.Candidate, place int) bo
 		if place < 0 || place >= len(places) {
 			return false
 		}
-		said := append(strings.Fields(places[place]), "", "")
-		f.Name = said[0]
-		f.Unit = said[1]
-		f.Divide, _ = strconv.ParseFloat(said[2], 64)
+		entry := append(strings.Fields(places[place]), "", "")
+		f.Name = entry[0]
+		f.Unit = entry[1]
+		f.Divide, _ = strconv.ParseFloat(entry[2], 64)
 		s.Key = vocab.KeyName.MatchString(f.Name)
 	}
 

@@ -12,19 +12,19 @@ import (
 )
 
 // draftsOfSingleValues drafts topics with one value each. The topics of a device form one stream, with a column each.
-func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft) {
+func (dr *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft) {
 	sets := map[string][]*model.Group{}
 	var names []string
-	said := map[string]bool{} // topics that have a subtopic with a meaningful name
+	hasNamedChild := map[string]bool{} // topics that have a subtopic with a meaningful name
 	for _, g := range list {
 		last := len(g.Levels) - 1
 		parent := model.TopicPattern(g.Levels[:last])
-		said[parent] = said[parent] || !isValueOrUnit(g.Levels[last])
+		hasNamedChild[parent] = hasNamedChild[parent] || !isValueOrUnit(g.Levels[last])
 	}
 
 	for _, g := range list {
 		last := len(g.Levels) - 1
-		g.Lone = last > 1 && isValueOrUnit(g.Levels[last]) && !said[model.TopicPattern(g.Levels[:last])]
+		g.Lone = last > 1 && isValueOrUnit(g.Levels[last]) && !hasNamedChild[model.TopicPattern(g.Levels[:last])]
 	}
 
 	var short []string
@@ -75,7 +75,7 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 			levels = set[0].Levels
 		}
 
-		var tables []*model.Draft
+		var drafts []*model.Draft
 		shortest := slices.MinFunc(set, func(x, y *model.Group) int { return x.DeviceDepth() - y.DeviceDepth() })
 		for _, g := range set {
 			t := &model.Draft{Group: g}
@@ -94,31 +94,31 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 				n-- // keep the quantity in the name, as for consumption/gas/delivered
 			}
 
-			addProperty(t, g.Levels[n:], g.Levels[:n])
-			tables = append(tables, t)
+			addTopicValue(t, g.Levels[n:], g.Levels[:n])
+			drafts = append(drafts, t)
 		}
 
 		var devices []*model.Draft
-		others := tables
-		if !a.ofOneDevice(set) {
-			devices, others = splitDevicesInNames(tables)
+		others := drafts
+		if !dr.belongToOneDevice(set) {
+			devices, others = splitDevicesInNames(drafts)
 		}
-		tooManyColumns := len(devices) == 0 && len(set) > model.MaxProperties && !areManyValues(set)
+		tooManyColumns := len(devices) == 0 && len(set) > model.MaxProperties && !areDistinctMeasurements(set)
 		if tooManyColumns && levels != nil {
-			out = append(out, a.namedValues(set, levels)...)
+			out = append(out, dr.nameValueDrafts(set, levels)...)
 			continue
 		}
 
-		for _, tables := range [][]*model.Draft{devices, others} {
-			if len(tables) == 0 {
+		for _, drafts := range [][]*model.Draft{devices, others} {
+			if len(drafts) == 0 {
 				continue
 			}
-			stream := a.streamName(levels, set[0])
-			for _, t := range tables {
+			stream := dr.streamName(levels, set[0])
+			for _, t := range drafts {
 				t.Stream = stream
 			}
-			a.finish(tables)
-			out = append(out, tables...)
+			dr.buildColumns(drafts)
+			out = append(out, drafts...)
 		}
 	}
 	return out
@@ -131,9 +131,9 @@ func namesPartType(l, next model.Level) bool {
 	return !l.Variable && (ofChannels || ofPlant)
 }
 
-// areManyValues reports topics that get a column each despite their number, because they name different measurements.
-// An inverter may have a hundred.
-func areManyValues(set []*model.Group) bool {
+// areDistinctMeasurements reports topics that get a column each despite their number, because they name different
+// measurements. An inverter may have a hundred.
+func areDistinctMeasurements(set []*model.Group) bool {
 	var names []string
 	for _, g := range set {
 		names = append(names, model.TopicPattern(g.Levels[g.DeviceDepth():]))
@@ -167,9 +167,9 @@ func isValueOrUnit(l model.Level) bool {
 	return vocab.NeutralLevel.MatchString(l.Text) || l.Text == "unit"
 }
 
-// addProperty adds the value of a topic, and any other fields of its messages, as sources that are named after the
+// addTopicValue adds the value of a topic, and any other fields of its messages, as sources that are named after the
 // topic. device holds the levels that name the device, and rest those after them.
-func addProperty(t *model.Draft, rest, device []model.Level) {
+func addTopicValue(t *model.Draft, rest, device []model.Level) {
 	var names []string
 	for _, l := range rest {
 		names = append(names, withoutDevice(t, l.Text, device))
@@ -189,17 +189,17 @@ func addProperty(t *model.Draft, rest, device []model.Level) {
 		names = names[1:]
 	}
 
-	says := namesKind
+	namesValue := namesKind
 	switch {
 	case len(names) == 0:
 		names = []string{"value"}
 	case len(names) == 1 && vocab.NeutralLevel.MatchString(names[0]): // as in temperature/{room}/state
-		says = model.Level.NamesQuantity
+		namesValue = model.Level.NamesQuantity
 	default:
 		device = nil
 	}
 	for _, l := range device {
-		if says(l) {
+		if namesValue(l) {
 			names = []string{l.Text}
 		}
 	}
@@ -284,9 +284,9 @@ func repeatsTopic(t *model.Draft, key string) bool {
 		})
 }
 
-// namedValues drafts rows of a name and a value, for topics that are too many to get a column each.
-func (a *drafter) namedValues(set []*model.Group, levels []model.Level) (out []*model.Draft) {
-	stream := a.streamName(levels, set[0])
+// nameValueDrafts drafts rows of a name and a value, for topics that are too many to get a column each.
+func (dr *drafter) nameValueDrafts(set []*model.Group, levels []model.Level) (out []*model.Draft) {
+	stream := dr.streamName(levels, set[0])
 	rest := model.Level{Variable: true, Rest: true, Name: "#"}
 	for _, g := range set[:min(len(set), payload.MaxDistinct)] {
 		rest.Names = append(rest.Names, model.TopicPattern(g.Levels[len(levels):]))
@@ -315,6 +315,6 @@ func (a *drafter) namedValues(set []*model.Group, levels []model.Level) (out []*
 		addValues(t, []string{"value"})
 	}
 
-	a.finish(out)
+	dr.buildColumns(out)
 	return out
 }

@@ -28,13 +28,13 @@ const (
 
 // textLayout holds the strings of a field that share one layout.
 type textLayout struct {
-	texts []string
-	cut   [][]vocab.Piece // the pieces of each text
+	texts  []string
+	pieces [][]vocab.Piece // the pieces of each text
 }
 
 // textLayoutOf returns the common layout of the strings, or nil if they have none.
 func textLayoutOf(v *payload.Stats) *textLayout {
-	b := &textLayout{}
+	l := &textLayout{}
 	same := func(x, y vocab.Piece) bool {
 		return x.Number == y.Number && strings.TrimSpace(x.Before) == strings.TrimSpace(y.Before)
 	}
@@ -61,94 +61,94 @@ func textLayoutOf(v *payload.Stats) *textLayout {
 			return nil
 		}
 		if list := cut(text); slices.EqualFunc(list, usual, same) {
-			b.texts = append(b.texts, text)
-			b.cut = append(b.cut, list)
+			l.texts = append(l.texts, text)
+			l.pieces = append(l.pieces, list)
 		}
 	}
 
-	if others := len(texts) - len(b.texts); others > maxOddStrings || others*4 > len(b.texts) {
+	if others := len(texts) - len(l.texts); others > maxOddStrings || others*4 > len(l.texts) {
 		return nil
 	}
-	return b
+	return l
 }
 
 // ambiguousComma matches digits around a comma: one decimal number, or two integers.
 var ambiguousComma = vocab.Compile(`(^|[^\d.])\d+,\d+($|[^\d.])`)
 
 // variants counts the distinct values of a piece.
-func (b *textLayout) variants(at int) int {
+func (l *textLayout) variants(at int) int {
 	seen := map[string]bool{}
-	for _, list := range b.cut {
+	for _, list := range l.pieces {
 		seen[list[at].Text] = true
 	}
 	return len(seen)
 }
 
-// word returns the constant word at a position, or "" if the piece is a number or an ID, or changes.
-func (b *textLayout) word(at int) string {
-	if at < 0 || b.cut[0][at].Number || b.variants(at) > 1 {
+// constantWord returns the constant word at a position, or "" if the piece is a number or an ID, or changes.
+func (l *textLayout) constantWord(at int) string {
+	if at < 0 || l.pieces[0][at].Number || l.variants(at) > 1 {
 		return ""
 	}
-	if text := b.cut[0][at].Text; strings.ContainsAny(text, "0123456789") && len(text) > maxLabelWithDigits {
+	if text := l.pieces[0][at].Text; strings.ContainsAny(text, "0123456789") && len(text) > maxLabelWithDigits {
 		return ""
 	}
-	return b.cut[0][at].Text
+	return l.pieces[0][at].Text
 }
 
-// unit reports a piece that is the unit of the number before it.
-func (b *textLayout) unit(at int) bool {
-	followsNumber := at > 0 && b.cut[0][at-1].Number && strings.TrimSpace(b.cut[0][at].Before) == ""
-	return followsNumber && slices.ContainsFunc(b.cut, func(list []vocab.Piece) bool {
+// isUnit reports a piece that is the unit of the number before it.
+func (l *textLayout) isUnit(at int) bool {
+	followsNumber := at > 0 && l.pieces[0][at-1].Number && strings.TrimSpace(l.pieces[0][at].Before) == ""
+	return followsNumber && slices.ContainsFunc(l.pieces, func(list []vocab.Piece) bool {
 		return vocab.IsUnitText(list[at].Text) || vocab.IsUnit(strings.ToLower(list[at].Text)) ||
 			strings.Contains(list[at].Text, "/")
 	})
 }
 
-// inName reports whether a piece is a number that belongs to the word before it, as in L1 or PM2.5.
-func (b *textLayout) inName(at int) bool {
-	p := b.cut[0][at]
+// isPartOfName reports whether a piece is a number that belongs to the word before it, as in L1 or PM2.5.
+func (l *textLayout) isPartOfName(at int) bool {
+	p := l.pieces[0][at]
 	attached := p.Number && p.Before == ""
-	return attached && b.word(at-1) != "" && b.variants(at) == 1
+	return attached && l.constantWord(at-1) != "" && l.variants(at) == 1
 }
 
-// measured reports a number that varies like a measurement, rather than like the IDs of a few devices.
-func (b *textLayout) measured(at, messages int) bool {
-	p, n := b.cut[0][at], b.variants(at)
+// isMeasurement reports a number that varies like a measurement, rather than like the IDs of a few devices.
+func (l *textLayout) isMeasurement(at, messages int) bool {
+	p, n := l.pieces[0][at], l.variants(at)
 	if !p.Number || n < 2 {
 		return false
 	}
-	if strings.ContainsAny(p.Text, ".,") || b.unit(at+1) || b.word(at-1) == "%" {
+	if strings.ContainsAny(p.Text, ".,") || l.isUnit(at+1) || l.constantWord(at-1) == "%" {
 		return true
 	}
-	followsQuantity := at == 1 && len(b.cut[0]) == minPieces && vocab.CoreQuantity.MatchString(b.word(0))
-	return followsQuantity || (n > maxDeviceNumbers && len(b.texts)*2 > min(messages, payload.MaxDistinct))
+	followsQuantity := at == 1 && len(l.pieces[0]) == minPieces && vocab.CoreQuantity.MatchString(l.constantWord(0))
+	return followsQuantity || (n > maxDeviceNumbers && len(l.texts)*2 > min(messages, payload.MaxDistinct))
 }
 
 // pattern returns the shortest pattern that extracts a piece from all strings, by label or by position, or "".
-func (b *textLayout) pattern(at int) string {
-	said := func(i int) string {
-		if b.word(i) != "" || b.inName(i) {
-			return b.cut[0][i].Text
+func (l *textLayout) pattern(at int) string {
+	literal := func(i int) string {
+		if l.constantWord(i) != "" || l.isPartOfName(i) {
+			return l.pieces[0][i].Text
 		}
 		return "*"
 	}
-	signs := func(i int) string {
-		if slices.ContainsFunc(b.cut, func(list []vocab.Piece) bool { return list[i].Before != b.cut[0][i].Before }) {
-			return strings.TrimSpace(b.cut[0][i].Before)
+	separator := func(i int) string {
+		if slices.ContainsFunc(l.pieces, func(list []vocab.Piece) bool { return list[i].Before != l.pieces[0][i].Before }) {
+			return strings.TrimSpace(l.pieces[0][i].Before)
 		}
-		return b.cut[0][i].Before
+		return l.pieces[0][i].Before
 	}
 
-	last := len(b.cut[0]) - 1
-	behind := signs(at + 1)
+	last := len(l.pieces[0]) - 1
+	behind := separator(at + 1)
 	end := at + 1
-	if end < last && (behind == "" || b.unit(end)) {
-		behind = behind + said(end) + signs(end+1)
+	if end < last && (behind == "" || l.isUnit(end)) {
+		behind = behind + literal(end) + separator(end+1)
 		end = end + 1
 	}
 	// Match all later positions, so that a missing value does not shift the others.
-	for ; end < last && !b.labelled(at); end++ {
-		behind += "*" + signs(end+1)
+	for ; end < last && !l.hasLabel(at); end++ {
+		behind += "*" + separator(end+1)
 	}
 	if end < last {
 		behind += "*"
@@ -156,19 +156,19 @@ func (b *textLayout) pattern(at int) string {
 
 	for from, text := at, "{}"+behind; from >= 0; from-- {
 		if from < at {
-			text = said(from) + text
+			text = literal(from) + text
 		}
-		text = signs(from) + text
+		text = separator(from) + text
 		whole := text
 		if from > 0 {
 			whole = "*" + text
-			if from == at || b.word(from) == "" || b.unit(from) {
+			if from == at || l.constantWord(from) == "" || l.isUnit(from) {
 				continue
 			}
 		}
 
 		whole = quotesAndStars.ReplaceAllString(whole, "*")
-		if b.finds(whole, at) {
+		if l.extracts(whole, at) {
 			return whole
 		}
 	}
@@ -178,38 +178,38 @@ func (b *textLayout) pattern(at int) string {
 // quotesAndStars matches what becomes a single wildcard. A pattern cannot contain quotes.
 var quotesAndStars = regexp.MustCompile(`['*]+`)
 
-// finds reports whether a pattern extracts the piece from every string.
-func (b *textLayout) finds(pattern string, at int) bool {
+// extracts reports whether a pattern extracts the piece from every string.
+func (l *textLayout) extracts(pattern string, at int) bool {
 	c, err := decode.NewCutter(pattern)
-	for i := 0; err == nil && i < len(b.texts); i++ {
-		if text, _ := c.Cut(b.texts[i]); text != b.cut[i][at].Text {
+	for i := 0; err == nil && i < len(l.texts); i++ {
+		if text, _ := c.Cut(l.texts[i]); text != l.pieces[i][at].Text {
 			return false
 		}
 	}
 	return err == nil
 }
 
-// labelled reports a piece that follows its label.
-func (b *textLayout) labelled(at int) bool {
-	p := b.cut[0][at]
+// hasLabel reports a piece that follows its label.
+func (l *textLayout) hasLabel(at int) bool {
+	p := l.pieces[0][at]
 	attached := (p.Number || strings.ContainsAny(p.Before, ":=")) && !strings.ContainsAny(p.Before, ",;|")
-	return b.word(at-1) != "" && !b.unit(at-1) && attached
+	return l.constantWord(at-1) != "" && !l.isUnit(at-1) && attached
 }
 
 // name returns the suffix for the column name of a piece, or "" if it has none.
-func (b *textLayout) name(at int) string {
+func (l *textLayout) name(at int) string {
 	label := at - 1
-	if label > 0 && b.inName(label) {
-		return b.word(label-1) + b.cut[0][label].Text
+	if label > 0 && l.isPartOfName(label) {
+		return l.constantWord(label-1) + l.pieces[0][label].Text
 	}
 
-	p := b.cut[0][at]
+	p := l.pieces[0][at]
 	isDateTime := !p.Number && vocab.FullTime.MatchString(p.Text)
 	switch {
-	case b.unit(at):
-		return strings.TrimSpace(b.name(at-1) + " unit")
-	case b.labelled(at):
-		return b.word(label)
+	case l.isUnit(at):
+		return strings.TrimSpace(l.name(at-1) + " unit")
+	case l.hasLabel(at):
+		return l.constantWord(label)
 	case isDateTime, vocab.UnixTime.MatchString(p.Text), vocab.ClockOnly.MatchString(p.Text):
 		return "time"
 	}
@@ -221,8 +221,8 @@ func splitStrings(t *model.Draft) {
 	for i, s := range t.Sources {
 		more := telegramSources(s)
 		if more == nil && mayHavePieces(&s) {
-			if b := textLayoutOf(s.Stats); b != nil {
-				more = b.sources(s)
+			if l := textLayoutOf(s.Stats); l != nil {
+				more = l.sources(s)
 			}
 		}
 
@@ -269,19 +269,19 @@ func isIndivisible(text string) bool {
 }
 
 // values returns the statistics of a piece, in order of arrival.
-func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
+func (l *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
 	v := &payload.Stats{}
 	add := func(m payload.TimedValue) {
-		i := slices.Index(b.texts, m.Text)
+		i := slices.Index(l.texts, m.Text)
 		if i < 0 {
 			return
 		}
 
-		m.Text = b.cut[i][at].Text
+		m.Text = l.pieces[i][at].Text
 		kind := decode.Text
 		plainDigits := len(m.Text) < minIDDigits && !strings.HasPrefix(m.Text, "0") && !strings.Contains(m.Text, ",")
 		// Plain digits are a number, whatever the column's name.
-		if b.cut[0][at].Number && plainDigits {
+		if l.pieces[0][at].Number && plainDigits {
 			kind = decode.Word
 		}
 		v.Add(decode.Value{Kind: kind, Text: m.Text}, m.Received)
@@ -290,7 +290,7 @@ func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
 	for _, m := range texts.Times {
 		add(m)
 	}
-	for _, text := range b.texts {
+	for _, text := range l.texts {
 		if !slices.ContainsFunc(texts.Times, func(m payload.TimedValue) bool { return m.Text == text }) {
 			add(payload.TimedValue{Text: text})
 		}
@@ -299,37 +299,37 @@ func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
 }
 
 // sources returns the pieces that get columns, or nil unless one is a measurement and all can be extracted.
-func (b *textLayout) sources(text model.Candidate) (out []model.Candidate) {
+func (l *textLayout) sources(text model.Candidate) (out []model.Candidate) {
 	measures := false
 	var nameless []int
-	for at := range len(b.cut[0]) - 1 {
-		if b.word(at) != "" || b.inName(at) {
+	for at := range len(l.pieces[0]) - 1 {
+		if l.constantWord(at) != "" || l.isPartOfName(at) {
 			continue
 		}
 
 		s := text
-		pattern := b.pattern(at)
+		pattern := l.pattern(at)
 		if pattern == "" {
 			return nil
 		}
 
 		s.Key = false
 		s.From = fmt.Sprintf("part(%s, '%s')", text.From, pattern)
-		s.Stats = b.values(text.Stats, at)
+		s.Stats = l.values(text.Stats, at)
 		s.Owner = nil
 		s.Names = slices.Clone(text.Names)
 
-		if b.unit(at + 1) {
-			s.Unit = b.word(at + 1)
+		if l.isUnit(at + 1) {
+			s.Unit = l.constantWord(at + 1)
 		}
-		if name := b.name(at); name != "" {
+		if name := l.name(at); name != "" {
 			s.Names = append(s.Names, name)
 		} else {
 			nameless = append(nameless, len(out))
 		}
 
-		timestamped := text.From == "$" && vocab.UnixTime.MatchString(b.cut[0][at].Text)
-		out, measures = append(out, s), measures || b.measured(at, text.Stats.Count) || timestamped
+		timestamped := text.From == "$" && vocab.UnixTime.MatchString(l.pieces[0][at].Text)
+		out, measures = append(out, s), measures || l.isMeasurement(at, text.Stats.Count) || timestamped
 	}
 
 	// The first unnamed piece keeps the field's name, unless it is one of several plain numbers.
@@ -351,8 +351,8 @@ func (b *textLayout) sources(text model.Candidate) (out []model.Candidate) {
 // as in 1-0:1.8.0(001234.567*kWh). The time at which a submeter was read may precede the value.
 var registerLine = regexp.MustCompile(`(?m)^((?:\d-\d+:)?(\d+\.\d+\.\d+)(?:\*255)?)(\(\d+[SW]\))?\((?:-?[\d.]+\*(\w+)|\d{12}[SW])\)`)
 
-// registers names the common OBIS codes.
-var registers = map[string]string{
+// obisNames names the common OBIS codes.
+var obisNames = map[string]string{
 	"1.8.0": "energy in", "1.8.1": "energy in tariff 1", "1.8.2": "energy in tariff 2", "2.8.0": "energy out",
 	"2.8.1": "energy out tariff 1", "2.8.2": "energy out tariff 2",
 	"1.0.0": "time", "1.7.0": "power in", "2.7.0": "power out", "16.7.0": "power", "14.7.0": "frequency",
@@ -380,10 +380,10 @@ func telegramSources(text model.Candidate) (out []model.Candidate) {
 		}
 
 		s := model.Candidate{From: fmt.Sprintf("part(%s, '%s')", text.From, pattern),
-			Names: []string{cmp.Or(registers[m[2]], "obis "+m[1])}, Stats: &payload.Stats{}, Unit: m[4]}
-		for _, said := range text.Stats.Times {
-			if value, ok := cutter.Cut(said.Text); ok {
-				s.Stats.Add(decode.Value{Kind: decode.Text, Text: value}, said.Received)
+			Names: []string{cmp.Or(obisNames[m[2]], "obis "+m[1])}, Stats: &payload.Stats{}, Unit: m[4]}
+		for _, telegram := range text.Stats.Times {
+			if value, ok := cutter.Cut(telegram.Text); ok {
+				s.Stats.Add(decode.Value{Kind: decode.Text, Text: value}, telegram.Received)
 			}
 		}
 

@@ -14,12 +14,12 @@ import (
 // collector turns a document into drafts: one for its single fields, and one for each array or map of devices.
 type collector struct {
 	*model.Report
-	tables []*model.Draft
+	drafts []*model.Draft
 }
 
-// object collects the fields of an object as candidate columns of t, and adds drafts for the rows inside it. around
+// addObject collects the fields of an object as candidate columns of t, and adds drafts for the rows inside it. around
 // holds the enclosing objects, outermost first.
-func (c *collector) object(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
+func (c *collector) addObject(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
 	around = append(slices.Clone(around), f)
 
 	list, all := model.FieldDevices(f)
@@ -29,21 +29,22 @@ func (c *collector) object(t *model.Draft, f *payload.Field, path string, names 
 		list = nil
 	}
 	if list != nil {
-		if rows := rowsOf(path, list, f, all); rows != "" {
+		if rows := deviceRowsPath(path, list, f, all); rows != "" {
 			device := func(v decode.Value) bool {
 				return slices.ContainsFunc(list, func(k *payload.Field) bool { return k.Key == v.Key })
 			}
-			ownAlways := !slices.ContainsFunc(f.Objects, func(o payload.Container) bool {
+			inEveryHolder := !slices.ContainsFunc(f.Objects, func(o payload.Container) bool {
 				return !slices.ContainsFunc(o.Members, device)
 			})
-			setEverywhere(c.rows(t, payload.MergeFields(f.Key, f.Objects, func(v *decode.Value) bool { return device(*v) }),
-				rows, names, around, true), ownAlways)
+			setEverywhere(c.addRows(t, payload.MergeFields(f.Key, f.Objects,
+				func(v *decode.Value) bool { return device(*v) }),
+				rows, names, around, true), inEveryHolder)
 		} else {
 			list = nil
 		}
 	}
 
-	list = slices.Concat(list, c.series(t, f, path, around), c.earlierReadings(t, f, around))
+	list = slices.Concat(list, c.addSeries(t, f, path, around), c.addEarlierReadings(t, f, around))
 	if list == nil {
 		list = c.mergeChips(t, f, path)
 	}
@@ -57,28 +58,28 @@ func (c *collector) object(t *model.Draft, f *payload.Field, path string, names 
 		names := append(slices.Clone(names), k.Key)
 		mixedTypes := k.HasValues() || (len(k.Objects) > 0 && len(k.Arrays) > 0)
 		switch groups := len(k.Objects) + len(k.Arrays); {
-		case oneOrSeveral(k) != nil:
-			setEverywhere(c.rows(t, oneOrSeveral(k), at, names, around, false), k.Count == len(f.Objects))
+		case unbracketedList(k) != nil:
+			setEverywhere(c.addRows(t, unbracketedList(k), at, names, around, false), k.Count == len(f.Objects))
 		case t.Format.Packed == "xml" && isXMLListOfOne(f, k):
-			setEverywhere(c.rows(t, k, at, names, around, false), k.Count == len(f.Objects))
+			setEverywhere(c.addRows(t, k, at, names, around, false), k.Count == len(f.Objects))
 		case !k.HasValues() && len(k.Objects) > 0 && commonField(k) != "":
 			// The field is sometimes a list and sometimes an object.
-			c.object(t, k, at, names, around)
-			c.rows(t, payload.MergeFields(k.Key, k.Arrays, nil), at+"[?@."+commonField(k)+"]", names, around, false)
+			c.addObject(t, k, at, names, around)
+			c.addRows(t, payload.MergeFields(k.Key, k.Arrays, nil), at+"[?@."+commonField(k)+"]", names, around, false)
 		case groups > 0 && mixedTypes:
 			// Keep the JSON text, and also those fields that have a path.
 			Add(t, model.Candidate{From: "json(" + at + ")", Names: names, Stats: &k.Stats, Owner: f, Text: true})
 			if len(k.Objects) > 0 {
-				c.object(t, k, at, names, around)
+				c.addObject(t, k, at, names, around)
 			} else if item := payload.MergeFields(k.Key, k.Arrays, nil); len(k.Arrays) > k.Stats.Count &&
 				allObjects(item) && commonField(k) != "" {
 				// Some messages have an error in place of the list.
-				c.rows(t, item, at+"[?@."+commonField(k)+"]", names, around, false)
+				c.addRows(t, item, at+"[?@."+commonField(k)+"]", names, around, false)
 			}
 		case len(k.Objects) > 0:
-			c.object(t, k, at, names, around)
+			c.addObject(t, k, at, names, around)
 		case len(k.Arrays) > 0:
-			c.array(t, k, at, names, around)
+			c.addArray(t, k, at, names, around)
 		case synonymsOf(f, k) != nil:
 			list = append(list, c.mergeSynonyms(t, f, k, path, names)...)
 		default:
@@ -125,9 +126,10 @@ func describesSibling(f *payload.Field, around []*payload.Field) bool {
 	})
 }
 
-// series collects parallel arrays such as {"t":[1,2,3],"temp":[5,6,7]}, and returns their fields. One array holds times
-// or names, and all have the same length. Each index becomes a row.
-func (c *collector) series(t *model.Draft, f *payload.Field, path string, around []*payload.Field) (list []*payload.Field) {
+// addSeries collects parallel arrays such as {"t":[1,2,3],"temp":[5,6,7]}, and returns their fields. One array holds
+// times or names, and all have the same length. Each index becomes a row.
+func (c *collector) addSeries(t *model.Draft, f *payload.Field, path string,
+	around []*payload.Field) (list []*payload.Field) {
 	inRows := strings.HasPrefix(path, "@") && strings.HasPrefix(t.Rows, "$.") && !strings.ContainsAny(t.Rows, "*?")
 	inMessage := path[0] == '$' && !strings.Contains(path, "*") && t.Rows == ""
 	if !inRows && !inMessage {
@@ -188,7 +190,7 @@ func (c *collector) series(t *model.Draft, f *payload.Field, path string, around
 		Add(rows, s)
 	}
 
-	c.tables = append(c.tables, rows)
+	c.drafts = append(c.drafts, rows)
 	return list
 }
 
@@ -225,16 +227,18 @@ func sameLengths(f *payload.Field, o *payload.Field) bool {
 	return true
 }
 
-// filtered matches paths that end with a wildcard or a filter.
-var filtered = vocab.Compile(`\[(\*|\?[^\[]*)\]$`)
+// endsWithSelector matches paths that end with a wildcard or a filter.
+var endsWithSelector = vocab.Compile(`\[(\*|\?[^\[]*)\]$`)
 
-// rows adds a draft with a row per array element or, if named, per field of a map of devices.
-func (c *collector) rows(parent *model.Draft, item *payload.Field, path string, names []string, around []*payload.Field,
+// addRows adds a draft with a row per array element or, if named, per field of a map of devices.
+func (c *collector) addRows(parent *model.Draft, item *payload.Field, path string, names []string,
+	around []*payload.Field,
 	named bool) *model.Draft {
 	if parent.Rows != "" && path[0] == '@' {
 		elements := ""
 		if members := strings.HasSuffix(parent.Rows, ".*") ||
-			filtered.MatchString(parent.Rows); !members && (path[1:] == ".*" || strings.HasPrefix(path[1:], "[?")) {
+			endsWithSelector.MatchString(parent.Rows); !members &&
+			(path[1:] == ".*" || strings.HasPrefix(path[1:], "[?")) {
 			elements = "[*]" // may be omitted before a key, but not before a wildcard or filter
 		}
 		path = parent.Rows + elements + path[1:]
@@ -260,18 +264,18 @@ func (c *collector) rows(parent *model.Draft, item *payload.Field, path string, 
 		Add(t, model.Candidate{From: "key(@)", Names: []string{name}, Stats: device, Owner: item, Key: true})
 	}
 
-	c.tables = append(c.tables, t)
+	c.drafts = append(c.drafts, t)
 	if len(item.Objects) > 0 {
-		c.object(t, item, "@", nil, around)
+		c.addObject(t, item, "@", nil, around)
 	} else if len(item.Arrays) > 0 {
-		c.array(t, item, "@", []string{"value"}, around)
+		c.addArray(t, item, "@", []string{"value"}, around)
 	} else {
 		Add(t, model.Candidate{From: "@", Names: []string{"value"}, Stats: &item.Stats})
 		lists := 1
 		if len(around) > 0 {
 			lists = max(1, len(around[len(around)-1].Objects))
 		}
-		if from, names := heading(around, item.Count/lists, item.Count); from != "" {
+		if from, names := findHeadings(around, item.Count/lists, item.Count); from != "" {
 			Add(t, model.Candidate{From: from, Names: []string{"name"}, Stats: names, Key: true})
 		}
 	}

@@ -20,7 +20,7 @@ func Drafts(g *model.Group, found *model.Report) []*model.Draft {
 		return slices.ContainsFunc(a.Members, func(v decode.Value) bool { return v.Kind >= decode.Array })
 	})
 	t := &model.Draft{Group: g}
-	c := collector{Report: found, tables: []*model.Draft{t}}
+	c := collector{Report: found, drafts: []*model.Draft{t}}
 
 	switch {
 	case list:
@@ -35,44 +35,44 @@ func Drafts(g *model.Group, found *model.Report) []*model.Draft {
 			item.Add(o.Value, o.Received)
 		}
 		if len(item.Objects) > 0 {
-			c.object(t, item, "@", nil, nil)
+			c.addObject(t, item, "@", nil, nil)
 		} else {
-			c.array(t, item, "@", []string{"value"}, nil)
+			c.addArray(t, item, "@", []string{"value"}, nil)
 		}
 
 		Add(t, model.Candidate{From: "index(@)", Names: []string{"place"},
 			Stats: &payload.Stats{Count: 1, Numbers: 1, Integers: true}, Key: true})
 	case len(root.Objects) > 0:
 		// The only key of a message may be its type.
-		if kind := wrapper(root, g); kind != nil {
+		if kind := unwrapMessageType(root, g); kind != nil {
 			v := &payload.Stats{}
 			for _, k := range root.Children {
 				v.Add(decode.Value{Kind: decode.Text, Text: k.Key}, k.Objects[0].Received)
 			}
 			Add(t, model.Candidate{From: "key($.*)", Names: []string{"kind"}, Stats: v})
-			c.object(t, kind, "$.*", nil, nil)
+			c.addObject(t, kind, "$.*", nil, nil)
 			break
 		}
-		c.object(t, root, "$", nil, nil)
+		c.addObject(t, root, "$", nil, nil)
 	case len(root.Arrays) > 0:
-		c.array(t, root, "$", []string{"value"}, nil)
+		c.addArray(t, root, "$", []string{"value"}, nil)
 	}
 
 	if root.HasValues() {
 		Add(t, model.Candidate{From: "$", Names: []string{"value"}, Stats: &root.Stats})
 	}
 
-	for _, t := range c.tables {
-		inherit(t)
+	for _, t := range c.drafts {
+		inheritFromParent(t)
 	}
-	return slices.DeleteFunc(c.tables, func(t *model.Draft) bool {
+	return slices.DeleteFunc(c.drafts, func(t *model.Draft) bool {
 		return !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool { return s.From != "index(@)" }) ||
-			isRedundant(t, c.tables)
+			isRedundant(t, c.drafts)
 	})
 }
 
-// wrapper returns the merged contents of messages whose only key is their type: {"VP":{…}}, {"DUE":{…}}.
-func wrapper(f *payload.Field, g *model.Group) *payload.Field {
+// unwrapMessageType returns the merged contents of messages whose only key is their type: {"VP":{…}}, {"DUE":{…}}.
+func unwrapMessageType(f *payload.Field, g *model.Group) *payload.Field {
 	for _, o := range f.Objects {
 		wrapsNoObject := len(o.Members) == 1 && o.Members[0].Kind != decode.Object
 		if len(f.Children) == 0 || len(o.Members) > 1 || wrapsNoObject {
@@ -99,14 +99,14 @@ func wrapper(f *payload.Field, g *model.Group) *payload.Field {
 	return payload.MergeFields("", f.Objects, nil)
 }
 
-// inherit copies the parent's keys into rows, and its other fields too if they are few.
-func inherit(t *model.Draft) {
+// inheritFromParent copies the parent's keys into rows, and its other fields too if they are few.
+func inheritFromParent(t *model.Draft) {
 	if t.Parent == nil {
 		return
 	}
 
-	few := len(t.Parent.Sources) <= maxInherited && !sharesNames(t, t.Parent) && !areNearbyDevices(t, t.Parent)
-	transient := t.Passes || anonymous(t)
+	few := len(t.Parent.Sources) <= maxInherited && !sharesMeasurements(t, t.Parent) && !areNearbyDevices(t, t.Parent)
+	transient := t.Passes || hasAnonymousRows(t)
 	var out []model.Candidate
 	for _, s := range t.Parent.Sources {
 		from := t.PathToParent(s)
@@ -129,27 +129,27 @@ func inherit(t *model.Draft) {
 	t.Sources = append(out, t.Sources...)
 }
 
-// standsApart reports rows that cannot represent their parent's values: those belong to another device, or would go
-// stale in rows that do not recur.
-func standsApart(t *model.Draft) bool {
-	if sharesNames(t, t.Parent) || areNearbyDevices(t, t.Parent) {
+// cannotReplaceParent reports rows that cannot represent their parent's values: those belong to another device, or
+// would go stale in rows that do not recur.
+func cannotReplaceParent(t *model.Draft) bool {
+	if sharesMeasurements(t, t.Parent) || areNearbyDevices(t, t.Parent) {
 		return true
 	}
-	transient := t.Passes || anonymous(t) || onlyNames(t)
+	transient := t.Passes || hasAnonymousRows(t) || measuresNothing(t)
 	return transient && slices.ContainsFunc(t.Parent.Sources, model.Candidate.Moves)
 }
 
-// onlyNames reports a list of several rows that measure nothing themselves, such as the people in a room.
-func onlyNames(t *model.Draft) bool {
+// measuresNothing reports a list of several rows that measure nothing themselves, such as the people in a room.
+func measuresNothing(t *model.Draft) bool {
 	return t.Several && !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
 		ownValue := !s.Outer && !s.Key
 		return ownValue && (s.Text || s.Stats.Count > s.Stats.Nulls)
 	})
 }
 
-// anonymous reports a list of several rows of numbers that have neither names nor times, such as the corners of an area
-// or the lines of a picture.
-func anonymous(t *model.Draft) bool {
+// hasAnonymousRows reports a list of several rows of numbers that have neither names nor times, such as the corners of
+// an area or the lines of a picture.
+func hasAnonymousRows(t *model.Draft) bool {
 	return t.Several && t.Every == "" && !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
 		if s.Outer || s.From == "index(@)" {
 			return false
@@ -177,9 +177,9 @@ func areNearbyDevices(t *model.Draft, parent *model.Draft) bool {
 	})
 }
 
-// sharesNames reports rows that have a measurement of the same name as their parent, such as the modules of a weather
-// station and the station itself.
-func sharesNames(t *model.Draft, parent *model.Draft) bool {
+// sharesMeasurements reports rows that have a measurement of the same name as their parent, such as the modules of a
+// weather station and the station itself.
+func sharesMeasurements(t *model.Draft, parent *model.Draft) bool {
 	own := func(s *model.Candidate) string { return s.Names[len(s.Names)-1] }
 	return slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
 		ownNumber := !s.Outer && !s.Key && s.Stats.ColumnType("") == "DOUBLE"
@@ -197,7 +197,7 @@ func isRedundant(t *model.Draft, list []*model.Draft) bool {
 	}
 
 	for _, k := range list {
-		if k.Parent != t || standsApart(k) {
+		if k.Parent != t || cannotReplaceParent(k) {
 			continue
 		}
 		all := !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {

@@ -22,10 +22,11 @@ const (
 	minSharedFields    = 0.5 // similarity of a single object to the elements of a list
 )
 
-// earlierReadings collects the past readings that a logger repeats in case a message is lost:
+// addEarlierReadings collects the past readings that a logger repeats in case a message is lost:
 // "1":[4.6,83.1,"2026/01/05 09:51:52"], "2":[…]. No path selects them as rows, so each field gets a mapping, and all
 // fill one stream.
-func (c *collector) earlierReadings(t *model.Draft, f *payload.Field, around []*payload.Field) (list []*payload.Field) {
+func (c *collector) addEarlierReadings(t *model.Draft, f *payload.Field,
+	around []*payload.Field) (list []*payload.Field) {
 	for _, k := range f.Children {
 		numberedArray := f.Root && vocab.Digits.MatchString(k.Key) && len(k.Arrays) == k.Count
 		isReading := numberedArray && endsWithTime(k)
@@ -49,7 +50,7 @@ func (c *collector) earlierReadings(t *model.Draft, f *payload.Field, around []*
 	for _, k := range list[1:] {
 		past.Others = append(past.Others, payload.PathStep(k.Key))
 	}
-	c.tables = append(c.tables, past)
+	c.drafts = append(c.drafts, past)
 
 	c.Note(model.UnnamedColumns, "", "topic `%s`: the fields `%s` to `%s` seem to hold earlier readings that the "+
 		"device repeats. They go to a separate stream, ending in _earlier. The message does not label these values, "+
@@ -90,9 +91,9 @@ func nameByValues(f *payload.Field, places []model.Candidate) {
 	}
 }
 
-// rowsOf returns the path that selects the device fields in list, or "". If f has other fields too, the path filters on
-// a child that only the devices have.
-func rowsOf(path string, list []*payload.Field, f *payload.Field, all bool) string {
+// deviceRowsPath returns the path that selects the device fields in list, or "". If f has other fields too, the path
+// filters on a child that only the devices have.
+func deviceRowsPath(path string, list []*payload.Field, f *payload.Field, all bool) string {
 	if all {
 		return path + ".*"
 	}
@@ -124,12 +125,12 @@ func commonField(f *payload.Field) string {
 	return ""
 }
 
-// array collects an array. A few scalars become columns, and most other arrays become rows or stay JSON text.
-func (c *collector) array(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
+// addArray collects an array. A few scalars become columns, and most other arrays become rows or stay JSON text.
+func (c *collector) addArray(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
 	item := payload.MergeFields(f.Key, f.Arrays, nil)
 	least, most := f.Lengths()
 	inEveryParent := len(around) == 0 || f.Count == len(around[len(around)-1].Objects)
-	ownAlways := least > 0 && f.Count == len(f.Arrays) && inEveryParent
+	inEveryHolder := least > 0 && f.Count == len(f.Arrays) && inEveryParent
 	nested := len(item.Arrays) == item.Count
 	scalars := len(item.Objects)+len(item.Arrays) == 0
 	inner := payload.MergeFields(f.Key, item.Arrays, nil)
@@ -141,19 +142,19 @@ func (c *collector) array(t *model.Draft, f *payload.Field, path string, names [
 
 	switch {
 	case batches && path[0] == '$' && len(path) > 1:
-		c.rows(t, inner, path+".*", names, around, false)
+		c.addRows(t, inner, path+".*", names, around, false)
 	case staysJSON(f, item, path, around):
 		Add(t, model.Candidate{From: "json(" + path + ")", Names: names, Stats: &f.Stats, Text: true})
-	case severalObjects && path != "@" && isOneObject(f):
-		c.object(t, item, path, names, around)
+	case severalObjects && path != "@" && isSplitObject(f):
+		c.addObject(t, item, path, names, around)
 	case nested && (isPolyline(t, item) || quoted):
 		// No path reaches nested lists inside a string.
 		Add(t, model.Candidate{From: "json(" + path + ")", Names: names, Stats: &f.Stats, Text: true})
 	case scalars && positional:
 		if interval := intervalField(f, item, path, around); interval != nil {
-			rows := c.rows(t, item, path, names, around, false)
+			rows := c.addRows(t, item, path, names, around, false)
 			rows.Every = strings.TrimSuffix(path, payload.PathStep(f.Key)) + payload.PathStep(interval.Key)
-			setEverywhere(rows, ownAlways)
+			setEverywhere(rows, inEveryHolder)
 			if !vocab.VagueLevel.MatchString(f.Key) {
 				at := slices.IndexFunc(rows.Sources, func(s model.Candidate) bool { return s.From == "@" })
 				rows.Sources[at].Names = []string{f.Key}
@@ -162,8 +163,8 @@ func (c *collector) array(t *model.Draft, f *payload.Field, path string, names [
 		}
 
 		numberList := most > 1 && item.Stats.Words == 0 && path != "@"
-		if from, _ := heading(around, most, item.Count); from != "" && numberList && !isPoint(f, around) {
-			setEverywhere(c.rows(t, item, path, names, around, false), ownAlways)
+		if from, _ := findHeadings(around, most, item.Count); from != "" && numberList && !isPoint(f, around) {
+			setEverywhere(c.addRows(t, item, path, names, around, false), inEveryHolder)
 			return
 		}
 
@@ -178,8 +179,8 @@ func (c *collector) array(t *model.Draft, f *payload.Field, path string, names [
 		if quoted && len(item.Arrays) == 0 {
 			path += ".*"
 		}
-		rows := c.rows(t, item, path, names, around, false)
-		setEverywhere(rows, ownAlways)
+		rows := c.addRows(t, item, path, names, around, false)
+		setEverywhere(rows, inEveryHolder)
 		rows.Several = most > 1
 
 		pixels := item.Stats.Count == item.Count && most > payload.MaxPositions
@@ -263,7 +264,7 @@ func namePositions(t *model.Draft, f *payload.Field, path string, names []string
 
 	if isPoint(f, around) {
 		axes := []string{"longitude", "latitude", "altitude"}
-		if slices.ContainsFunc(around, hasOwnAxes) {
+		if slices.ContainsFunc(around, hasNonDegreeAxes) {
 			axes = []string{"x", "y", "z"}
 		}
 		for i := range most {
@@ -271,7 +272,7 @@ func namePositions(t *model.Draft, f *payload.Field, path string, names []string
 		}
 	}
 
-	if heads := tableHead(around, most); path == "@" && heads != nil {
+	if heads := tableHeader(around, most); path == "@" && heads != nil {
 		for i, name := range heads.Distinct {
 			t.Sources[len(t.Sources)-most+i].Names = []string{name}
 		}
@@ -293,17 +294,17 @@ func beginsWithName(f *payload.Field) bool {
 	})
 }
 
-// isOneObject reports lists of objects of which no two have a field in common:
+// isSplitObject reports lists of objects of which no two have a field in common:
 // [{"temperature":20.8},{"humidity":41.5}].
-func isOneObject(f *payload.Field) bool {
+func isSplitObject(f *payload.Field) bool {
 	return !slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
 		return slices.ContainsFunc(payload.MergeFields("", []payload.Container{a}, nil).Children,
 			func(k *payload.Field) bool { return k.Count > 1 || k.Stats.Count < k.Count })
 	})
 }
 
-// hasOwnAxes reports an object whose coordinate system is not in degrees, such as an indoor or a national grid.
-func hasOwnAxes(f *payload.Field) bool {
+// hasNonDegreeAxes reports an object whose coordinate system is not in degrees, such as an indoor or a national grid.
+func hasNonDegreeAxes(f *payload.Field) bool {
 	crs := f.Index["crs"]
 	return crs != nil && crs.Stats.Words > 0 && !inDegrees.MatchString(crs.Stats.First())
 }
@@ -319,9 +320,9 @@ func isPoint(f *payload.Field, around []*payload.Field) bool {
 	return kind != nil && slices.Equal(kind.Stats.Distinct, []string{"Point"})
 }
 
-// heading finds a list of headings anywhere in a message. The list must have n names in each message or, if its length
-// varies, `all` names over all messages. It returns the path of the heading at a row's index, or "".
-func heading(around []*payload.Field, n, all int) (from string, names *payload.Stats) {
+// findHeadings finds a list of headings anywhere in a message. The list must have n names in each message or, if its
+// length varies, total names over all messages. It returns the path of the heading at a row's index, or "".
+func findHeadings(around []*payload.Field, n, total int) (from string, names *payload.Stats) {
 	var find func(f *payload.Field, path string)
 	find = func(f *payload.Field, path string) {
 		for _, k := range f.Children {
@@ -341,7 +342,7 @@ func heading(around []*payload.Field, n, all int) (from string, names *payload.S
 
 		least, most := f.Lengths()
 		fixedLength := least == n && most == n && item.Stats.Words == n*len(f.Arrays)
-		if fixedLength || (least < most && item.Stats.Words == all) {
+		if fixedLength || (least < most && item.Stats.Words == total) {
 			from = at
 			names = &item.Stats
 		}
@@ -353,10 +354,10 @@ func heading(around []*payload.Field, n, all int) (from string, names *payload.S
 	return from, names
 }
 
-// tableHead finds the names of the n columns of a table: a list named as headings, or else a constant list of words
+// tableHeader finds the names of the n columns of a table: a list named as headings, or else a constant list of words
 // beside the rows. It returns nil if there is none.
-func tableHead(around []*payload.Field, n int) *payload.Stats {
-	if _, names := heading(around, n, 0); names != nil && len(names.Distinct) == n {
+func tableHeader(around []*payload.Field, n int) *payload.Stats {
+	if _, names := findHeadings(around, n, 0); names != nil && len(names.Distinct) == n {
 		return names
 	}
 
@@ -376,11 +377,11 @@ func tableHead(around []*payload.Field, n int) *payload.Stats {
 // nameValueColumns adds a column for each name in a list of the measurements of one device, and reports whether the
 // array is such a list: [{"name":"oil_temp","value":61.5},{"name":"pressure","value":162}].
 func (c *collector) nameValueColumns(t *model.Draft, f, item *payload.Field, path string, names []string) bool {
-	what, value, common := nameValueFields(f, item)
-	if what == nil || t.InRows || len(what.Stats.Distinct)*(len(item.Children)-1) > 2*payload.MaxPositions {
+	nameField, value, common := nameValueFields(f, item)
+	if nameField == nil || t.InRows || len(nameField.Stats.Distinct)*(len(item.Children)-1) > 2*payload.MaxPositions {
 		return false
 	}
-	if device, _ := vocab.CutNames(what.Stats.Distinct); device != "" {
+	if device, _ := vocab.CutNames(nameField.Stats.Distinct); device != "" {
 		return false
 	}
 	// A single element with a word as its value is a state beside its raw bytes.
@@ -388,10 +389,10 @@ func (c *collector) nameValueColumns(t *model.Draft, f, item *payload.Field, pat
 		return false
 	}
 
-	for _, name := range what.Stats.Distinct {
+	for _, name := range nameField.Stats.Distinct {
 		mine := &payload.Field{}
 		for _, o := range item.Objects {
-			if strings.TrimSpace(FieldText(o, what.Key)) == name {
+			if strings.TrimSpace(FieldText(o, nameField.Key)) == name {
 				mine.Add(o.Value, o.Received)
 			}
 		}
@@ -401,8 +402,9 @@ func (c *collector) nameValueColumns(t *model.Draft, f, item *payload.Field, pat
 			if k.Key != value {
 				own = append(own, k.Key)
 			}
-			if k.Key != what.Key && !slices.Contains(common, k.Key) {
-				Add(t, model.Candidate{From: fmt.Sprintf("%s[?@%s=='%s']%s", path, payload.PathStep(what.Key), name,
+			if k.Key != nameField.Key && !slices.Contains(common, k.Key) {
+				Add(t, model.Candidate{From: fmt.Sprintf("%s[?@%s=='%s']%s", path, payload.PathStep(nameField.Key),
+					name,
 					payload.PathStep(k.Key)), Names: own, Stats: &k.Stats})
 			}
 		}
@@ -415,10 +417,10 @@ func (c *collector) nameValueColumns(t *model.Draft, f, item *payload.Field, pat
 	return true
 }
 
-// nameValueFields finds three kinds of fields in list elements: what holds the measurement name, value is the key of
-// the value, and common are the keys whose values all elements share, such as their time. what is nil if the names may
-// be devices, repeat within a list, or have their own times.
-func nameValueFields(f *payload.Field, item *payload.Field) (what *payload.Field, value string, common []string) {
+// nameValueFields finds three kinds of fields in list elements: nameField holds the measurement name, value is the key
+// of the value, and common are the keys whose values all elements share, such as their time. nameField is nil if the
+// names may be devices, repeat within a list, or have their own times.
+func nameValueFields(f *payload.Field, item *payload.Field) (nameField *payload.Field, value string, common []string) {
 	for _, k := range item.Children {
 		name := vocab.Snake(k.Key)
 		alwaysWord := k.Count == item.Count && k.Stats.Words == k.Count
@@ -426,8 +428,8 @@ func nameValueFields(f *payload.Field, item *payload.Field) (what *payload.Field
 		switch measured := alwaysWord && !describesValue && vocab.AreMeasured(k.Stats.Distinct); {
 		case len(k.Objects)+len(k.Arrays) > 0:
 			return nil, "", nil
-		case measured && what == nil:
-			what = k
+		case measured && nameField == nil:
+			nameField = k
 		case value == "" && vocab.GenericValue.MatchString(k.Key) &&
 			!slices.ContainsFunc(item.Children, func(o *payload.Field) bool {
 				return k.Key == "state" && vocab.GenericValue.MatchString(vocab.LastPart(vocab.Snake(o.Key))) && o != k
@@ -440,18 +442,18 @@ func nameValueFields(f *payload.Field, item *payload.Field) (what *payload.Field
 		}
 	}
 
-	arePairs := what != nil && value != "" && len(item.Objects) >= item.Count
+	arePairs := nameField != nil && value != "" && len(item.Objects) >= item.Count
 	if !arePairs || slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
 		seen := map[string]bool{}
 		return slices.ContainsFunc(a.Members, func(v decode.Value) bool {
-			name := FieldText(payload.Container{Value: &v}, what.Key)
+			name := FieldText(payload.Container{Value: &v}, nameField.Key)
 			defer func() { seen[name] = true }()
 			return seen[name]
 		})
 	}) {
 		return nil, "", nil
 	}
-	return what, value, common
+	return nameField, value, common
 }
 
 // sameInAllElements reports whether all elements of each list have the field key, with the same value.
@@ -498,19 +500,19 @@ func AddPositions(t *model.Draft, f *payload.Field, path string, names []string,
 	}
 }
 
-// setEverywhere records whether every parent row has rows of t. holders says whether every object that directly holds
-// the list has such rows.
-func setEverywhere(t *model.Draft, holders bool) {
-	t.Everywhere = holders
+// setEverywhere records whether every parent row has rows of t. inEveryHolder says whether every object that directly
+// holds the list has such rows.
+func setEverywhere(t *model.Draft, inEveryHolder bool) {
+	t.Everywhere = inEveryHolder
 	for i := len(t.Parent.Around) + 1; i < len(t.Around); i++ {
 		t.Everywhere = t.Everywhere && t.Around[i].Count == len(t.Around[i-1].Objects) &&
 			t.Around[i].Count == len(t.Around[i].Objects)
 	}
 }
 
-// oneOrSeveral returns the elements of a list that is written without brackets when it has only one, as in XML. It
+// unbracketedList returns the elements of a list that is written without brackets when it has only one, as in XML. It
 // returns nil for any other field.
-func oneOrSeveral(f *payload.Field) *payload.Field {
+func unbracketedList(f *payload.Field) *payload.Field {
 	if f.HasValues() || len(f.Objects) == 0 || len(f.Arrays) == 0 {
 		return nil
 	}
