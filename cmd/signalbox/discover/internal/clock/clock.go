@@ -22,30 +22,30 @@ type Chooser struct {
 }
 
 // WithTime returns a copy of a draft with its event time chosen. The copy lacks the sources that only hold that time.
-func (a *Chooser) WithTime(t *model.Draft) *model.Draft {
-	t, a.stream = t.Clone(), t.Stream
-	a.chooseTime(t)
+func (ch *Chooser) WithTime(t *model.Draft) *model.Draft {
+	t, ch.stream = t.Clone(), t.Stream
+	ch.chooseTime(t)
 	return t
 }
 
-func (a *Chooser) setting(key, value string) model.Setting {
-	return model.Setting{Stream: a.stream, Column: model.TimeColumn, Key: key, Value: value}
+func (ch *Chooser) setting(key, value string) model.Setting {
+	return model.Setting{Stream: ch.stream, Column: model.TimeColumn, Key: key, Value: value}
 }
 
 // CompleteTime fills in the format and the zone of a time setting, if the values v need them. zone is the device's time
 // zone, or "" if it must be inferred.
-func (a *Chooser) CompleteTime(stream string, t decode.Time, v *payload.Stats, zone string) decode.Time {
-	a.stream = stream
-	s := (&timeField{path: t.From, key: model.TimeColumn, v: v, format: t.Format}).read()
+func (ch *Chooser) CompleteTime(stream string, t decode.Time, v *payload.Stats, zone string) decode.Time {
+	ch.stream = stream
+	s := (&timeField{path: t.From, key: model.TimeColumn, stats: v, format: t.Format}).parse()
 	t.Format = cmp.Or(t.Format, s.time.Format)
-	if len(s.rivals) > 0 {
-		t.Format = a.chooseDateFormat(&s, v)
+	if len(s.rivalFormats) > 0 {
+		t.Format = ch.chooseDateFormat(&s, v)
 	}
 
 	if s.local && t.Zone == "" {
 		t.Zone = zone
 		if zone == "" {
-			t.Zone, _ = a.zone(&s, v)
+			t.Zone, _ = ch.inferZone(&s, v)
 		}
 	}
 	return t

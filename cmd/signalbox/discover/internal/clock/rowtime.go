@@ -31,7 +31,7 @@ func mayHoldTime(s *model.Candidate) bool {
 }
 
 // chooseTime sets the event time of rows: their own timestamp, or that of an enclosing object with an optional offset.
-func (a *Chooser) chooseTime(t *model.Draft) {
+func (ch *Chooser) chooseTime(t *model.Draft) {
 	var list []timeField
 	depth := func(s model.Candidate) int {
 		if s.Outer {
@@ -41,7 +41,7 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 	}
 	for _, s := range t.Sources {
 		if mayHoldTime(&s) {
-			c := timeField{path: s.From, key: s.LeafName(), v: s.Stats, depth: depth(s)}
+			c := timeField{path: s.From, key: s.LeafName(), stats: s.Stats, depth: depth(s)}
 			// The start of a series counts as its timestamp.
 			if t.Every != "" && vocab.FirstTime.MatchString(s.From) {
 				c.key = "time"
@@ -60,7 +60,7 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 			from := t.PathToParent(s)
 			isField := from != "" && from[0] != 'k' && from[0] != 'i' // not key() or index()
 			if isField && !s.Text && parentHas(t, s) {
-				list = append(list, timeField{path: from, key: s.LeafName(), v: s.Stats, depth: depth(s) + far})
+				list = append(list, timeField{path: from, key: s.LeafName(), stats: s.Stats, depth: depth(s) + far})
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 	list = slices.DeleteFunc(list, func(c timeField) bool { return vocab.LastEvent.MatchString(c.path) })
 
 	var used []string
-	if senML(t) {
+	if nameSenMLFields(t) {
 		t.Time = decode.Time{From: "@.bt", Plus: "@.t"}
 		t.TimeReason = "each reading gets the SenML base time plus " +
 			"its own offset"
@@ -89,7 +89,8 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 			!vocab.NotProbe.MatchString(vocab.Snake(s.LeafName()))
 	}) {
 		for i := range list {
-			list[i].ofFix = positionPath.MatchString(list[i].path) && vocab.HeardAt.MatchString(vocab.Snake(list[i].key))
+			list[i].isFixTime = positionPath.MatchString(list[i].path) &&
+				vocab.HeardAt.MatchString(vocab.Snake(list[i].key))
 		}
 	}
 
@@ -97,17 +98,17 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 	if t.Parent != nil {
 		zone = t.Parent.Time.Zone
 	}
-	t.Time, used, t.TimeReason = a.eventTime(slices.Concat(list, dateTimePairs(list)), zone)
+	t.Time, used, t.TimeReason = ch.eventTime(slices.Concat(list, combinedTimeFields(list)), zone)
 	shareListTime(t, list)
-	timeInTopic(t)
-	a.addFallbackTimes(t, list)
+	useTopicTime(t)
+	ch.addFallbackTimes(t, list)
 	t.Time.Will = lastWillCondition(t)
 
 	// The Sparkplug timestamp is not a metric, even if the clock is wrong and it is not used.
 	if t.Format.Packed == "sparkplug" {
 		used = append(used, "@.time")
 	}
-	a.spaceSeries(t, used)
+	ch.spaceSeries(t, used)
 	used = append(used, addRowOffset(t)...)
 
 	t.Sources = slices.DeleteFunc(t.Sources, func(s model.Candidate) bool {
@@ -155,8 +156,8 @@ func parentHas(t *model.Draft, s model.Candidate) bool {
 	})
 }
 
-// senML names the SenML fields, and reports whether the rows have a base time.
-func senML(t *model.Draft) (based bool) {
+// nameSenMLFields names the SenML fields, and reports whether the rows have a base time.
+func nameSenMLFields(t *model.Draft) (based bool) {
 	if t.Format.Packed != "senml" || t.Rows != "$" {
 		return false
 	}
@@ -189,7 +190,7 @@ const (
 
 // spaceSeries spaces the rows of a series by its sampling interval. The timestamp belongs to the last value, unless it
 // is so old that it must belong to the first.
-func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
+func (ch *Chooser) spaceSeries(t *model.Draft, used []string) {
 	at := slices.IndexFunc(t.All, func(s model.Candidate) bool { return s.From == t.Every })
 	// If the rows did not inherit the interval, it is one of many fields around the list, and unrelated to it.
 	if at < 0 {
@@ -237,7 +238,7 @@ func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 			continue
 		}
 
-		a.Note(model.TimeField, t.Stream, "topic `%s`: each message has several samples in `%s`, but only one "+
+		ch.Note(model.TimeField, t.Stream, "topic `%s`: each message has several samples in `%s`, but only one "+
 			"timestamp. It is assumed to belong to the %s sample. If it belongs to the other end of the list, set "+
 			"time.every to %q in edge.yaml",
 			prose.Clean(model.TopicPattern(t.Levels), 50),
@@ -282,7 +283,7 @@ func addRowOffset(t *model.Draft) []string {
 func shareListTime(t *model.Draft, list []timeField) {
 	at := slices.IndexFunc(list, func(c timeField) bool { return c.path == t.Time.From })
 	inElement := t.Rows == "$" && t.Time.Plus == "" && strings.HasPrefix(t.Time.From, "@.")
-	oncePerMessage := at >= 0 && list[at].v.Count == len(t.Samples)
+	oncePerMessage := at >= 0 && list[at].stats.Count == len(t.Samples)
 	if inElement && oncePerMessage && slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
 		return len(s.Docs[0].Members) > 1 && s.Docs[0].Kind == decode.Array
 	}) {
@@ -291,7 +292,7 @@ func shareListTime(t *model.Draft, list []timeField) {
 }
 
 // addFallbackTimes adds alternative paths for the messages that lack the chosen timestamp.
-func (a *Chooser) addFallbackTimes(t *model.Draft, list []timeField) {
+func (ch *Chooser) addFallbackTimes(t *model.Draft, list []timeField) {
 	at := slices.IndexFunc(list, func(c timeField) bool { return c.path == t.Time.From })
 	oneMessageField := t.Rows == "" && t.Time.Plus == ""
 	if at < 0 || !oneMessageField || t.Time.From[0] != '$' {
@@ -300,14 +301,14 @@ func (a *Chooser) addFallbackTimes(t *model.Draft, list []timeField) {
 
 	paths := []string{t.Time.From}
 	has := func(c *timeField, s *payload.Sample) bool {
-		return slices.ContainsFunc(c.v.Times, func(m payload.TimedValue) bool { return m.Received.Equal(s.At) })
+		return slices.ContainsFunc(c.stats.Times, func(m payload.TimedValue) bool { return m.Received.Equal(s.At) })
 	}
 	lack := slices.DeleteFunc(slices.Clone(t.Samples[:min(len(t.Samples), payload.MaxMoments)]),
 		func(s payload.Sample) bool { return has(&list[at], &s) })
 
 	for {
 		rest := slices.DeleteFunc(slices.Clone(list), func(c timeField) bool {
-			s := c.try(t.Time.Format)
+			s := c.tryFormat(t.Time.Format)
 			key := vocab.Snake(c.key)
 			parses := s.score == scoreNearReceipt && (!s.local || t.Time.Zone != "")
 			named := vocab.TimeNames.MatchString(key) &&
@@ -319,7 +320,7 @@ func (a *Chooser) addFallbackTimes(t *model.Draft, list []timeField) {
 			break
 		}
 
-		best, _, _ := a.eventTime(rest, t.Time.Zone)
+		best, _, _ := ch.eventTime(rest, t.Time.Zone)
 		c := &rest[max(0, slices.IndexFunc(rest, func(c timeField) bool { return c.path == best.From }))]
 		paths, lack = append(paths, c.path), slices.DeleteFunc(lack, func(s payload.Sample) bool { return has(c, &s) })
 	}
@@ -338,39 +339,40 @@ func ignoreRetained(t *model.Draft, list []timeField) {
 	}
 
 	for i := range list {
-		v := *list[i].v
+		v := *list[i].stats
 		v.Times = slices.DeleteFunc(slices.Clone(v.Times), func(m payload.TimedValue) bool {
 			return kept[m.Received]
 		})
-		if len(v.Times) > 2 && slices.ContainsFunc(v.Times, lacksZone) == slices.ContainsFunc(list[i].v.Times, lacksZone) {
-			list[i].v = &v
+		if len(v.Times) > 2 && slices.ContainsFunc(v.Times, lacksZone) == slices.ContainsFunc(list[i].stats.Times,
+			lacksZone) {
+			list[i].stats = &v
 		}
 	}
 }
 
-var zoneless, _ = decode.NewClock(decode.Time{})
+var zonelessClock, _ = decode.NewClock(decode.Time{})
 
 func lacksZone(m payload.TimedValue) bool {
-	_, _, err := zoneless.Read(m.Text, "", m.Received)
+	_, _, err := zonelessClock.Read(m.Text, "", m.Received)
 	return decode.NoZone(err)
 }
 
 // withoutZone repeats the estimate with only the values that carry no zone, and returns it with those values. The
 // others reveal nothing about the local clock.
 func (c *timeField) withoutZone(all timeEstimate) (timeEstimate, *payload.Stats) {
-	v := *c.v
+	v := *c.stats
 	v.Times = slices.DeleteFunc(slices.Clone(v.Times), func(m payload.TimedValue) bool {
 		return !lacksZone(m)
 	})
-	if len(v.Times) == 0 || all.time.Format != "" || c.plus != nil {
-		return all, c.v
+	if len(v.Times) == 0 || all.time.Format != "" || c.parts != nil {
+		return all, c.stats
 	}
-	return (&timeField{v: &v}).try(""), &v
+	return (&timeField{stats: &v}).tryFormat(""), &v
 }
 
-// timeInTopic uses a topic level as the event time of messages without one, if it advances. A constant level is a
+// useTopicTime uses a topic level as the event time of messages without one, if it advances. A constant level is a
 // start time.
-func timeInTopic(t *model.Draft) {
+func useTopicTime(t *model.Draft) {
 	for i, l := range t.Levels {
 		available := l.Variable && !l.UserSet
 		wildcard := l.Rest || l.Name == model.AnyLevel
@@ -380,7 +382,7 @@ func timeInTopic(t *model.Draft) {
 
 		v := t.TimesAt(i)
 		isTime := v.BeginsWithTime() || vocab.WithZone.MatchString(v.First())
-		if isTime && v.FollowReceipt() && !repeatsTopic(t) {
+		if isTime && v.FollowReceipt() && !topicRecurs(t) {
 			own := *t.Group
 			own.Levels = slices.Clone(t.Levels)
 			t.Group = &own
@@ -391,8 +393,8 @@ func timeInTopic(t *model.Draft) {
 	}
 }
 
-// repeatsTopic reports whether a topic recurs after its first burst of messages.
-func repeatsTopic(t *model.Draft) bool {
+// topicRecurs reports whether a topic recurs after its first burst of messages.
+func topicRecurs(t *model.Draft) bool {
 	first := map[string]time.Time{}
 	return slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
 		first[s.Topic] = cmp.Or(first[s.Topic], s.At)

@@ -44,8 +44,9 @@ const (
 	minSince2000, maxSince2000 = 4e8, 1.4e9
 )
 
-// timeOrder lists the usual names of the event time, best first.
-var timeOrder = []string{"time", "timestamp", "tst", "ts", "datetime", "date_time", "measured_at", "event_time", "t"}
+// usualTimeNames lists the usual names of the event time, best first.
+var usualTimeNames = []string{"time", "timestamp", "tst", "ts", "datetime", "date_time", "measured_at", "event_time",
+	"t"}
 
 var (
 	// periodEnd matches the end of a counting period, which is when the count is sent.
@@ -61,56 +62,56 @@ var partialFormats = []string{"HH:mm:ss", "H:m:s", "HHmmss", "HH:mm", "h:mm:ss a
 // timeField is a candidate for the event time.
 type timeField struct {
 	path, key string
-	v         *payload.Stats
+	stats     *payload.Stats
 	depth     int
-	plus      []*timeField // fields that complete it, such as the time of day of a date
+	parts     []*timeField // fields that complete it, such as the time of day of a date
 	format    string       // if known in advance
 	rare      bool         // missing from many readings
-	ofFix     bool         // time of a GPS fix, in a message whose temperature needs no fix
-	short     bool         // date and time of six digits each: accepted only near the time of receipt
+	isFixTime bool         // time of a GPS fix, in a message whose temperature needs no fix
+	sixDigits bool         // date and time of six digits each: accepted only near the time of receipt
 }
 
 // timeEstimate is the result of parsing a candidate.
 type timeEstimate struct {
-	time  decode.Time
-	score float64
-	note  string
-	local bool          // the values carry no zone
-	off   time.Duration // median offset from the time of receipt
-	known bool          // off was measured
+	time      decode.Time
+	score     float64
+	note      string
+	local     bool          // the values carry no zone
+	offset    time.Duration // median offset from the time of receipt
+	hasOffset bool          // off was measured
 
-	spread time.Duration // range of the offsets
-	steady bool          // the offset is nearly constant
-	rivals []string      // formats that fit equally well
+	spread       time.Duration // range of the offsets
+	steady       bool          // the offset is nearly constant
+	rivalFormats []string      // formats that fit equally well
 }
 
-// ahead returns the offset from the time of receipt, less any zone offset.
-func (s *timeEstimate) ahead() time.Duration {
+// clockOffset returns the offset from the time of receipt, less any zone offset.
+func (s *timeEstimate) clockOffset() time.Duration {
 	if s.local {
-		return s.off - s.off.Round(15*time.Minute)
+		return s.offset - s.offset.Round(15*time.Minute)
 	}
-	return s.off
+	return s.offset
 }
 
 // isRunning reports a usable timestamp that advances with each message.
-func (s *timeEstimate) isRunning() bool { return s.score > 0 && s.known && s.spread < clockJitter }
+func (s *timeEstimate) isRunning() bool { return s.score > 0 && s.hasOffset && s.spread < clockJitter }
 
 // estimate parses a candidate, and corrects the result by comparing it with this machine's zone.
-func (a *Chooser) estimate(c *timeField) timeEstimate {
-	s := c.read()
+func (ch *Chooser) estimate(c *timeField) timeEstimate {
+	s := c.parse()
 
-	_, here := a.localOffset()
-	matchesNoClock := s.off.Abs() > payload.MaxAhead && (s.off-here).Abs() > payload.MaxAhead
+	_, here := ch.localOffset()
+	matchesNoClock := s.offset.Abs() > payload.MaxAhead && (s.offset-here).Abs() > payload.MaxAhead
 	if slices.Contains(partialFormats, s.time.Format) && s.local && matchesNoClock {
 		s.score = 0 // it may be a duration, and the time of receipt is as good
 	}
 
-	showsLocalTime := func() bool { return here != 0 && (s.off-here).Abs() < payload.OneMoment }
+	showsLocalTime := func() bool { return here != 0 && (s.offset-here).Abs() < payload.OneMoment }
 	claimsZone := s.score > 0 && !s.local && s.time.Format == ""
 	wrongZone := claimsZone && s.steady && showsLocalTime()
 	if wrongZone && c.hasTimeName() {
 		c.format = decode.AsLocal
-		s = c.read()
+		s = c.parse()
 		s.score = min(s.score, scoreFar) // below a timestamp with a correct zone
 	}
 
@@ -123,35 +124,35 @@ func (a *Chooser) estimate(c *timeField) timeEstimate {
 
 // eventTime chooses the event time among the candidates, and falls back to the time of receipt. It also returns the
 // paths that it used, and the reason for the card. zone is that of the enclosing message's timestamp, or "".
-func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used []string, note string) {
+func (ch *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used []string, note string) {
 	best := timeEstimate{}
 	at := -1
 	ahead := time.Duration(0)
-	var early *timeField
-	stamps := make([]timeEstimate, len(list))
+	var future *timeField
+	estimates := make([]timeEstimate, len(list))
 
 	most := 0
 	for _, c := range list {
 		if c.depth < outerDepth {
-			most = max(most, c.v.Count)
+			most = max(most, c.stats.Count)
 		}
 	}
 
 	for i := range list {
 		c := &list[i]
-		if c.plus == nil && slices.ContainsFunc(list, func(o timeField) bool {
-			completes := len(o.plus) == 1 && o.plus[0].path == c.path
-			return completes && !o.short && o.read().score > 0
+		if c.parts == nil && slices.ContainsFunc(list, func(o timeField) bool {
+			completes := len(o.parts) == 1 && o.parts[0].path == c.path
+			return completes && !o.sixDigits && o.parse().score > 0
 		}) {
 			continue // c is the time of day that completes another candidate
 		}
 
-		c.rare = c.depth < outerDepth && c.v.Count*3 < most*2
-		s := a.estimate(c)
-		stamps[i] = s
-		if !s.local && s.off > payload.MaxAhead { // readings cannot come from the future
-			ahead = s.off
-			early = c
+		c.rare = c.depth < outerDepth && c.stats.Count*3 < most*2
+		s := ch.estimate(c)
+		estimates[i] = s
+		if !s.local && s.offset > payload.MaxAhead { // readings cannot come from the future
+			ahead = s.offset
+			future = c
 		} else if s.score > best.score {
 			best = s
 			at = i
@@ -160,75 +161,75 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 
 	switch {
 	case at < 0 && ahead > 0:
-		if _, known := rankOfTime(vocab.Snake(early.key)); known && early.path != "$" {
-			a.Unreadable = append(a.Unreadable, early.path)
-			a.Note(model.TimeZone, a.stream, "the timestamp in field `%s` is %s in the future, so readings get the "+
+		if _, known := rankOfTime(vocab.Snake(future.key)); known && future.path != "$" {
+			ch.Unreadable = append(ch.Unreadable, future.path)
+			ch.Note(model.TimeZone, ch.stream, "the timestamp in field `%s` is %s in the future, so readings get the "+
 				"time of receipt instead. If the device's clock is wrong, no action is needed. If it sends local "+
 				"time labelled as UTC, use %s %s %s, and set that zone to the device's own",
-				prose.Clean(early.path, 60),
-				prose.Duration(ahead.Round(time.Minute)), a.setting("from", early.path),
-				a.setting("format", decode.AsLocal), a.setting("zone", a.ZoneName))
+				prose.Clean(future.path, 60),
+				prose.Duration(ahead.Round(time.Minute)), ch.setting("from", future.path),
+				ch.setting("format", decode.AsLocal), ch.setting("zone", ch.ZoneName))
 		}
 		return decode.Time{From: "received"}, nil,
 			"the clock of the device is " + prose.Duration(ahead.Round(time.Minute)) +
 				" ahead of the time of receipt, so its timestamps are not used"
 	case at < 0:
-		a.reportUnparsable(list)
+		ch.reportUnparsable(list)
 		return decode.Time{From: "received"}, nil, "no field was recognized as the time of the measurement"
-	case best.off < -payload.MaxBehind && !best.local:
-		old := prose.Clean(list[at].v.Times[0].Text, 30)
-		a.Note(model.TimeStalled, a.stream, "readings get their timestamp from field `%s`, whose value `%s` is far "+
+	case best.offset < -payload.MaxBehind && !best.local:
+		old := prose.Clean(list[at].stats.Times[0].Text, 30)
+		ch.Note(model.TimeStalled, ch.stream, "readings get their timestamp from field `%s`, whose value `%s` is far "+
 			"in the past. If the device's clock is wrong, use the time of receipt instead with %s",
-			prose.Clean(list[at].path, 60), old, a.setting("from", "received"))
+			prose.Clean(list[at].path, 60), old, ch.setting("from", "received"))
 	}
 
-	at = preferredTime(list, stamps, at)
-	best = stamps[at]
-	a.reportDoubts(list, stamps, at)
+	at = preferredTime(list, estimates, at)
+	best = estimates[at]
+	ch.reportDoubts(list, estimates, at)
 
-	if sentLater(list, stamps, at) {
+	if isDelayedDelivery(list, estimates, at) {
 		best.time.Clock = "keep"
 		best.note = "the timestamps are old on arrival; that looks like delayed delivery, " +
 			"not a wrong clock, so they are used"
 	}
 
-	if len(best.rivals) > 0 { // as for 05/05, where either number may be the day
-		best.time.Format = a.chooseDateFormat(&best, list[at].v)
+	if len(best.rivalFormats) > 0 { // as for 05/05, where either number may be the day
+		best.time.Format = ch.chooseDateFormat(&best, list[at].stats)
 	}
 
 	best.time.From = list[at].path
 	used = []string{list[at].path}
 	best.time.Plus = ""
-	for _, p := range list[at].plus {
+	for _, p := range list[at].parts {
 		best.time.Plus = strings.TrimSpace(best.time.Plus + " " + p.path)
 		used = append(used, p.path)
 	}
 
 	if best.time.Format == decode.AsLocal {
-		a.Note(model.TimeZone, a.stream, "field `%s` is labelled UTC, but matches local time in %s, and is read as "+
+		ch.Note(model.TimeZone, ch.stream, "field `%s` is labelled UTC, but matches local time in %s, and is read as "+
 			"local time. If it really is UTC, remove time.format and time.zone in edge.yaml",
 			prose.Clean(best.time.From, 60),
-			a.ZoneName)
+			ch.ZoneName)
 	}
 
-	tooOldToShowZone := best.ahead().Abs() > payload.OneMoment || best.off < -payload.MaxAhead
+	tooOldToShowZone := best.clockOffset().Abs() > payload.OneMoment || best.offset < -payload.MaxAhead
 	if best.local && zone != "" && tooOldToShowZone {
 		best.time.Zone = zone
 		best.note = "the field states no time zone, so it is read in the same zone as the " +
 			"other timestamps of this message"
 	} else if best.local {
 		s, v := list[at].withoutZone(best)
-		best.time.Zone, best.note = a.zone(&s, v)
+		best.time.Zone, best.note = ch.inferZone(&s, v)
 	}
 
 	return best.time, used, best.note
 }
 
 // chooseDateFormat takes the most common of several date formats that fit, and reports the ambiguity.
-func (a *Chooser) chooseDateFormat(s *timeEstimate, v *payload.Stats) string {
-	a.Note(model.TimeZone, a.stream, "the date in `%s` could have the day or the month first. It is read in the "+
+func (ch *Chooser) chooseDateFormat(s *timeEstimate, v *payload.Stats) string {
+	ch.Note(model.TimeZone, ch.stream, "the date in `%s` could have the day or the month first. It is read in the "+
 		"format `%s`. If the dates shown are wrong, swap day and month with %s",
-		prose.Clean(v.Times[0].Text, 30), s.time.Format, a.setting("format", s.rivals[0]))
+		prose.Clean(v.Times[0].Text, 30), s.time.Format, ch.setting("format", s.rivalFormats[0]))
 	return s.time.Format
 }
 
@@ -237,12 +238,12 @@ var (
 	dottedClock = vocab.Compile(`^[012]\d\.[0-5]\d\.[0-5]\d$`)
 )
 
-// dateTimePairs returns the candidates that combine several fields: a date with a time of day beside it, or separate
-// fields for year, month and day.
-func dateTimePairs(list []timeField) (out []timeField) {
+// combinedTimeFields returns the candidates that combine several fields: a date with a time of day beside it, or
+// separate fields for year, month and day.
+func combinedTimeFields(list []timeField) (out []timeField) {
 	allMatch := func(c *timeField, form vocab.Pattern) bool {
-		return len(c.v.Times) > 0 && !strings.Contains(c.path, "\n") &&
-			!slices.ContainsFunc(c.v.Times, func(m payload.TimedValue) bool { return !form.MatchString(m.Text) })
+		return len(c.stats.Times) > 0 && !strings.Contains(c.path, "\n") &&
+			!slices.ContainsFunc(c.stats.Times, func(m payload.TimedValue) bool { return !form.MatchString(m.Text) })
 	}
 	isTimeOfDay := func(c *timeField) bool {
 		if allMatch(c, vocab.ClockOnly) || allMatch(c, dottedClock) {
@@ -259,7 +260,7 @@ func dateTimePairs(list []timeField) (out []timeField) {
 
 			d := &list[i]
 			t := &list[j]
-			timePerRow := d.depth >= outerDepth && t.depth < outerDepth && len(t.v.Distinct)*3 > len(t.v.Times)
+			timePerRow := d.depth >= outerDepth && t.depth < outerDepth && len(t.stats.Distinct)*3 > len(t.stats.Times)
 			related := d.depth == t.depth || timePerRow
 			if related && allMatch(d, vocab.AnyDate) && isTimeOfDay(t) {
 				key := "datetime"
@@ -267,10 +268,12 @@ func dateTimePairs(list []timeField) (out []timeField) {
 					key = t.key
 				}
 				out = append(out,
-					timeField{path: d.path, key: key, v: repeatedFor(d.v, t.v), depth: t.depth, plus: []*timeField{t}})
+					timeField{path: d.path, key: key, stats: repeatPerRow(d.stats, t.stats), depth: t.depth,
+						parts: []*timeField{t}})
 			} else if d.depth == t.depth && allMatch(d, SixDigits) && allMatch(t, SixDigits) {
 				out = append(out,
-					timeField{path: d.path, key: "datetime", v: d.v, depth: d.depth, plus: []*timeField{t}, short: true})
+					timeField{path: d.path, key: "datetime", stats: d.stats, depth: d.depth, parts: []*timeField{t},
+						sixDigits: true})
 			}
 		}
 	}
@@ -320,24 +323,25 @@ func timeFromParts(list []timeField, first int, year string) *timeField {
 		letter := part.letter
 		if at < 0 && i == 2 {
 			at = slices.IndexFunc(list, func(o timeField) bool {
-				return o.depth == c.depth && len(o.v.Distinct) > 0 && vocab.ClockOnly.MatchString(o.v.Distinct[0])
+				return o.depth == c.depth && len(o.stats.Distinct) > 0 &&
+					vocab.ClockOnly.MatchString(o.stats.Distinct[0])
 			})
 			letter = " HH:mm:ss"
 		}
-		if at < 0 || slices.ContainsFunc(list[at].v.Distinct, func(v string) bool {
+		if at < 0 || slices.ContainsFunc(list[at].stats.Distinct, func(v string) bool {
 			return len(v) > 2 && letter == part.letter
 		}) {
 			break
 		}
 
-		c.plus = append(c.plus, &list[at])
+		c.parts = append(c.parts, &list[at])
 		c.format = c.format + letter
 		if letter != part.letter {
 			break
 		}
 	}
 
-	if len(c.plus) < 2 || len(c.v.Distinct) > 2 {
+	if len(c.parts) < 2 || len(c.stats.Distinct) > 2 {
 		return nil
 	}
 
@@ -349,8 +353,8 @@ func timeFromParts(list []timeField, first int, year string) *timeField {
 	return &c
 }
 
-// read parses the values in each plausible format and returns the best result. A score of 0 rejects the field.
-func (c *timeField) read() (best timeEstimate) {
+// parse parses the values in each plausible format and returns the best result. A score of 0 rejects the field.
+func (c *timeField) parse() (best timeEstimate) {
 	key := vocab.Snake(c.key)
 	if key == model.OfMinute || vocab.CoreQuantity.MatchString(key) {
 		return best
@@ -358,69 +362,69 @@ func (c *timeField) read() (best timeEstimate) {
 
 	// A field that is named after another event still qualifies if it advances with each message.
 	other := vocab.OtherEventTime.MatchString(key) || vocab.PreviousValue.MatchString(c.path)
-	sparse := len(c.v.Times) == 0 || c.v.Count-c.v.Nulls < (c.v.Count+1)/2
+	sparse := len(c.stats.Times) == 0 || c.stats.Count-c.stats.Nulls < (c.stats.Count+1)/2
 	if (other && !c.mayAdvance()) || sparse {
 		return best
 	}
 
 	named := vocab.TimeNames.MatchString(key)
-	if !named && vocab.FullTime.MatchString(c.v.Times[0].Text) {
-		named = strings.HasSuffix(key, "ts") || (vocab.MeasuredTime.MatchString(key) && c.v.AreRecent())
+	if !named && vocab.FullTime.MatchString(c.stats.Times[0].Text) {
+		named = strings.HasSuffix(key, "ts") || (vocab.MeasuredTime.MatchString(key) && c.stats.AreRecent())
 	}
 	var dateless []string
-	if named || len(c.v.Distinct) > 2 {
+	if named || len(c.stats.Distinct) > 2 {
 		dateless = c.datelessFormats()
 	}
 
-	text := c.v.Times[0].Text
+	text := c.stats.Times[0].Text
 	looksLikeTime := vocab.FullTime.MatchString(text) || vocab.WordTime.MatchString(text)
 	inNestedList := vocab.Digits.MatchString(c.key) && !vocab.OwnPlace.MatchString(c.path)
 	convincing := looksLikeTime && !inNestedList
 	unsure := !convincing && !named && len(dateless) == 0
-	if unsure && (!vocab.MayBeTimestamp.MatchString(text) || len(c.v.Distinct) < 2) { // a plain number needs a name
+	if unsure && (!vocab.MayBeTimestamp.MatchString(text) || len(c.stats.Distinct) < 2) { // a plain number needs a name
 		return best
 	}
 
 	_, known := rankOfTime(key)
-	receipts := len(slices.CompactFunc(slices.Clone(c.v.Times), func(x, y payload.TimedValue) bool {
+	receipts := len(slices.CompactFunc(slices.Clone(c.stats.Times), func(x, y payload.TimedValue) bool {
 		return x.Received.Equal(y.Received)
 	}))
-	rarelyChanges := len(c.v.Distinct)*3 <= receipts
+	rarelyChanges := len(c.stats.Distinct)*3 <= receipts
 	compoundName := !known && strings.Contains(key, "_")
 	if compoundName && rarelyChanges && vocab.NamesQuantity(model.FirstWord(key)) {
 		return best // the time of one infrequent value, such as gas_time
 	}
-	if c.isDisplay() {
+	if c.isClockDisplay() {
 		return best
 	}
 
 	for _, format := range c.candidateFormats(named, dateless) {
-		s := c.try(format)
-		if s.score <= 0 || (c.short && s.score <= scoreParsed) {
+		s := c.tryFormat(format)
+		if s.score <= 0 || (c.sixDigits && s.score <= scoreParsed) {
 			continue
 		}
 
 		near := s.score == scoreNearReceipt
 		followsReceipt := near && s.steady
-		scattered := !near || (s.spread > payload.MaxBehind && receipts == len(c.v.Times))
-		erratic := !s.steady && len(c.v.Times) > 2 && scattered
+		scattered := !near || (s.spread > payload.MaxBehind && receipts == len(c.stats.Times))
+		erratic := !s.steady && len(c.stats.Times) > 2 && scattered
 		unconfirmed := unsure && !followsReceipt
 		if (erratic && !named) || unconfirmed {
 			continue
 		}
 
-		ofOtherEvent := other && (!followsReceipt || s.ahead() > clockJitter)
+		ofOtherEvent := other && (!followsReceipt || s.clockOffset() > clockJitter)
 		ofPastEvent := !near && !known && c.marksPastEvent(&s, named, receipts)
 		wrongFormat := format != "" && s.score < scoreParsed && s.spread > payload.MaxBehind
 		if ofOtherEvent || ofPastEvent || wrongFormat {
 			continue
 		}
 
-		s.score = c.weigh(&s, named, other)
+		s.score = c.finalScore(&s, named, other)
 		if s.score > best.score {
 			best = s
 		} else if s.score == best.score && best.time.Format != "" && !slices.Contains(partialFormats, format) {
-			best.rivals = append(best.rivals, format)
+			best.rivalFormats = append(best.rivalFormats, format)
 		}
 		if format == "" {
 			break
@@ -432,19 +436,19 @@ func (c *timeField) read() (best timeEstimate) {
 
 // candidateFormats lists the formats to try; "" is the decoder's default. Later rules override earlier ones.
 func (c *timeField) candidateFormats(named bool, dateless []string) []string {
-	text := c.v.Times[0].Text
+	text := c.stats.Times[0].Text
 	formats := []string{""}
-	if c.v.Numbers < c.v.Count-c.v.Nulls || c.plus != nil || len(text) == len("260105060000") {
-		formats = append(formats, payload.PatternsOf(strings.TrimSpace(text+" "+c.suffixAt(0)))...)
+	if c.stats.Numbers < c.stats.Count-c.stats.Nulls || c.parts != nil || len(text) == len("260105060000") {
+		formats = append(formats, payload.PatternsOf(strings.TrimSpace(text+" "+c.partsAt(0)))...)
 	}
 
 	fits := func(format string, low, high float64) bool {
-		return c.v.Min > low && c.v.Max < high && c.try(format).score == scoreNearReceipt
+		return c.stats.Min > low && c.stats.Max < high && c.tryFormat(format).score == scoreNearReceipt
 	}
-	if named && !c.v.Integers && fits(decode.InDays, minDays, maxDays) {
+	if named && !c.stats.Integers && fits(decode.InDays, minDays, maxDays) {
 		formats = []string{decode.InDays}
 	}
-	if c.v.Magnitude() < maxTicks && c.v.Min > minTicks {
+	if c.stats.Magnitude() < maxTicks && c.stats.Min > minTicks {
 		formats = []string{decode.InTicks}
 	}
 	if named && fits(decode.Since2000, minSince2000, maxSince2000) {
@@ -464,11 +468,11 @@ func (c *timeField) candidateFormats(named bool, dateless []string) []string {
 // marksPastEvent reports whether an old timestamp records when something last happened, as last_open_time does.
 func (c *timeField) marksPastEvent(s *timeEstimate, named bool, receipts int) bool {
 	key := vocab.Snake(c.key)
-	past := strings.Contains(key, "last") || s.off < -pastEventAge
-	if past && !vocab.SentTime.MatchString(key) && len(c.v.Distinct)*2 <= receipts {
+	past := strings.Contains(key, "last") || s.offset < -pastEventAge
+	if past && !vocab.SentTime.MatchString(key) && len(c.stats.Distinct)*2 <= receipts {
 		return true
 	}
-	constantField := len(c.v.Distinct) == 1 && !vocab.OwnPlace.MatchString(c.path) && c.path != "$"
+	constantField := len(c.stats.Distinct) == 1 && !vocab.OwnPlace.MatchString(c.path) && c.path != "$"
 	return vocab.EventTerm.MatchString(key) || (!named && constantField)
 }
 
@@ -476,19 +480,19 @@ func (c *timeField) marksPastEvent(s *timeEstimate, named bool, receipts int) bo
 // several devices can close and send it at the same moment.
 func (c *timeField) mayAdvance() bool {
 	ends := periodEnd.MatchString(vocab.Snake(c.key))
-	s := c.try("")
-	sentAtOnce := s.known && s.spread < payload.OneMoment && s.ahead().Abs() < payload.OneMoment
+	s := c.tryFormat("")
+	sentAtOnce := s.hasOffset && s.spread < payload.OneMoment && s.clockOffset().Abs() < payload.OneMoment
 	if ends && sentAtOnce {
 		return true
 	}
-	varies := len(c.v.Distinct)*2 > len(c.v.Times) || len(c.v.Distinct) >= enoughDistinct
-	return (ends || len(c.v.Times) > 2) && varies
+	varies := len(c.stats.Distinct)*2 > len(c.stats.Times) || len(c.stats.Distinct) >= enoughDistinct
+	return (ends || len(c.stats.Times) > 2) && varies
 }
 
-// isDisplay reports a topic that carries the current time to the minute. The time of receipt is more precise.
-func (c *timeField) isDisplay() bool {
-	return c.path == "$" && strings.Count(c.v.First(), ":") == 1 &&
-		!slices.ContainsFunc(c.v.Times, func(m payload.TimedValue) bool {
+// isClockDisplay reports a topic that carries the current time to the minute. The time of receipt is more precise.
+func (c *timeField) isClockDisplay() bool {
+	return c.path == "$" && strings.Count(c.stats.First(), ":") == 1 &&
+		!slices.ContainsFunc(c.stats.Times, func(m payload.TimedValue) bool {
 			return !strings.HasSuffix(m.Text, m.Received.Format(":04"))
 		})
 }
@@ -503,10 +507,10 @@ func rankOfTime(key string) (rank int, known bool) {
 	if vocab.MeasuredTime.MatchString(key) {
 		return 0, true
 	}
-	if at := slices.Index(timeOrder, strings.Replace(key, "time_stamp", "timestamp", 1)); at >= 0 {
+	if at := slices.Index(usualTimeNames, strings.Replace(key, "time_stamp", "timestamp", 1)); at >= 0 {
 		return at + 1, true
 	}
-	return len(timeOrder) + 1, false
+	return len(usualTimeNames) + 1, false
 }
 
 // These scores and adjustments order the candidates.
@@ -525,13 +529,13 @@ const (
 	outerFactor    = 0.28 // below the rows' own timestamp, unless that is old
 )
 
-// weigh scores a parsed field as the event time. named means that its name suggests a time. other means that its name
-// suggests another event.
-func (c *timeField) weigh(s *timeEstimate, named, other bool) float64 {
+// finalScore scores a parsed field as the event time. named means that its name suggests a time. other means that its
+// name suggests another event.
+func (c *timeField) finalScore(s *timeEstimate, named, other bool) float64 {
 	key := vocab.Snake(c.key)
 	rank, known := rankOfTime(key)
-	if c.ofFix {
-		rank += len(timeOrder) + 1
+	if c.isFixTime {
+		rank += len(usualTimeNames) + 1
 	}
 
 	score := s.score
@@ -544,7 +548,7 @@ func (c *timeField) weigh(s *timeEstimate, named, other bool) float64 {
 		score = scoreLateUnusual
 	}
 
-	constant := len(c.v.Distinct) == 1 && len(c.v.Times) > 2 // such as the time of an hourly event
+	constant := len(c.stats.Distinct) == 1 && len(c.stats.Times) > 2 // such as the time of an hourly event
 	if constant && !(near && readingsPath.MatchString(c.path)) {
 		score--
 	}
@@ -575,7 +579,7 @@ func (c *timeField) weigh(s *timeEstimate, named, other bool) float64 {
 	lateOuter := late && named && c.depth >= outerDepth
 	if nearButWeak || (lateOuter && score <= 0) {
 		// The timestamp nearest to the receipt wins, so the end of a period beats its start.
-		return scoreLastResort/float64(1+c.depth) - s.ahead().Abs().Seconds()/1e9
+		return scoreLastResort/float64(1+c.depth) - s.clockOffset().Abs().Seconds()/1e9
 	}
 	return score
 }
@@ -583,29 +587,29 @@ func (c *timeField) weigh(s *timeEstimate, named, other bool) float64 {
 // datelessFormats returns the formats in which the values follow the wall clock, and so are not durations.
 func (c *timeField) datelessFormats() []string {
 	return slices.DeleteFunc(slices.Clone(partialFormats), func(format string) bool {
-		if c.plus != nil || len(c.v.Distinct) < 2 {
+		if c.parts != nil || len(c.stats.Distinct) < 2 {
 			return true
 		}
-		s := c.try(format)
+		s := c.tryFormat(format)
 		// Rounding to half an hour allows for a clock in any time zone.
-		return !s.steady || (s.off-s.off.Round(30*time.Minute)).Abs() > payload.MaxAhead
+		return !s.steady || (s.offset-s.offset.Round(30*time.Minute)).Abs() > payload.MaxAhead
 	})
 }
 
-// suffixAt joins the i-th values of the fields that complete this one.
-func (c *timeField) suffixAt(i int) (text string) {
-	for _, p := range c.plus {
-		if i < len(p.v.Times) {
-			text = strings.TrimSpace(text + " " + p.v.Times[i].Text)
+// partsAt joins the i-th values of the fields that complete this one.
+func (c *timeField) partsAt(i int) (text string) {
+	for _, p := range c.parts {
+		if i < len(p.stats.Times) {
+			text = strings.TrimSpace(text + " " + p.stats.Times[i].Text)
 		}
 	}
 	return text
 }
 
-// try parses the values in one format and gives them a base score.
-func (c *timeField) try(format string) (s timeEstimate) {
+// tryFormat parses the values in one format and gives them a base score.
+func (c *timeField) tryFormat(format string) (s timeEstimate) {
 	s.time = decode.Time{From: "$.x", Format: format}
-	if c.plus != nil {
+	if c.parts != nil {
 		s.time.Plus = "$.y"
 	}
 	clock, err := decode.NewClock(s.time)
@@ -619,12 +623,12 @@ func (c *timeField) try(format string) (s timeEstimate) {
 	good := 0
 	unit := ""
 	var offs []time.Duration
-	for i, m := range c.v.Times {
+	for i, m := range c.stats.Times {
 		if i >= maxParseAttempts && good == 0 {
 			break
 		}
 
-		more := c.suffixAt(i)
+		more := c.partsAt(i)
 		ns, u, err := clock.Read(m.Text, more, m.Received)
 		if decode.NoZone(err) {
 			s.local = true
@@ -638,7 +642,7 @@ func (c *timeField) try(format string) (s timeEstimate) {
 		unit = cmp.Or(unit, u)
 		switch off := time.Unix(0, ns).Sub(m.Received); {
 		case m.Received.IsZero():
-		case len(offs) > 0 && m.Received.Equal(c.v.Times[i-1].Received):
+		case len(offs) > 0 && m.Received.Equal(c.stats.Times[i-1].Received):
 			// A message with several values counts with its newest.
 			offs[len(offs)-1] = max(offs[len(offs)-1], off)
 		default:
@@ -646,22 +650,22 @@ func (c *timeField) try(format string) (s timeEstimate) {
 		}
 	}
 
-	if good*100 < len(c.v.Times)*minParsedPercent {
+	if good*100 < len(c.stats.Times)*minParsedPercent {
 		return timeEstimate{}
 	}
 
 	s.score = scoreParsed
 	if len(offs) > 0 {
 		slices.Sort(offs)
-		s.off = offs[len(offs)/2]
-		s.known = true
+		s.offset = offs[len(offs)/2]
+		s.hasOffset = true
 		s.spread = offs[len(offs)-1] - offs[0]
 		// A time without a date wraps at midnight, so its offsets may also differ by 24 hours.
-		s.steady = good == len(c.v.Times) && (s.spread < nearReceipt || (s.spread-24*time.Hour).Abs() < nearReceipt)
+		s.steady = good == len(c.stats.Times) && (s.spread < nearReceipt || (s.spread-24*time.Hour).Abs() < nearReceipt)
 		switch {
-		case s.off.Abs() < nearReceipt || (s.local && s.off.Abs() < nearReceiptLocal):
+		case s.offset.Abs() < nearReceipt || (s.local && s.offset.Abs() < nearReceiptLocal):
 			s.score = scoreNearReceipt
-		case s.off.Abs() > payload.MaxBehind:
+		case s.offset.Abs() > payload.MaxBehind:
 			s.score = scoreFar
 		}
 	}
@@ -672,13 +676,13 @@ func (c *timeField) try(format string) (s timeEstimate) {
 	return s
 }
 
-// zone infers the zone of local timestamps from their offset to the time of receipt, or else assumes one.
-func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
-	here, offset := a.localOffset()
+// inferZone infers the zone of local timestamps from their offset to the time of receipt, or else assumes one.
+func (ch *Chooser) inferZone(s *timeEstimate, v *payload.Stats) (zone, note string) {
+	here, offset := ch.localOffset()
 	example := prose.Clean(v.Times[len(v.Times)-1].Text, 24)
-	step := time.Duration(math.Round(s.off.Minutes()/15)) * 15 * time.Minute
+	step := time.Duration(math.Round(s.offset.Minutes()/15)) * 15 * time.Minute
 	validOffset := step >= minZoneOffset && step <= maxZoneOffset
-	near := s.known && (s.off-step).Abs() < zoneTolerance && validOffset
+	near := s.hasOffset && (s.offset-step).Abs() < zoneTolerance && validOffset
 
 	switch {
 	case near && step == offset:
@@ -689,12 +693,12 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 		return "UTC", "the timestamps match UTC; if the device uses daylight saving time, set time.zone in edge.yaml " +
 			"to a zone such as Europe/London"
 	case near && fractionalZones[step] != "":
-		a.Note(model.TimeZone, a.stream, "timestamps such as `%s` have no time zone. They match local time in %s, so "+
+		ch.Note(model.TimeZone, ch.stream, "timestamps such as `%s` have no time zone. They match local time in %s, so "+
 			"that zone is assumed. If it is wrong, set time.zone in edge.yaml", example, fractionalZones[step])
 		return fractionalZones[step], "read in that zone, the timestamps match the time of receipt"
 	case near && step%time.Hour == 0:
 		hours := int(step.Hours())
-		a.Note(model.TimeZone, a.stream, "timestamps such as `%s` have no time zone. They match the time of receipt "+
+		ch.Note(model.TimeZone, ch.stream, "timestamps such as `%s` have no time zone. They match the time of receipt "+
 			"in UTC%+d, so that fixed offset is assumed. If it is wrong, or the device uses daylight saving time, "+
 			"set time.zone in edge.yaml to a zone such as Europe/Berlin", example, hours)
 		return fmt.Sprintf("Etc/GMT%+d", -hours),
@@ -703,13 +707,13 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 	}
 
 	// Assume UTC if the local zone would make the readings older.
-	if s.known && s.off <= 0 && s.off > -offset {
+	if s.hasOffset && s.offset <= 0 && s.offset > -offset {
 		here = "UTC"
 	}
-	a.assumedZone = cmp.Or(a.assumedZone, here)
-	a.Note(model.TimeZone, a.stream, "timestamps such as `%s` have no time zone, and were read as %s. To change the "+
-		"zone, use --set %s.time.zone=ZONE, with a name such as Europe/Berlin", example, a.assumedZone, a.stream)
-	return a.assumedZone, fmt.Sprintf("this time zone is a guess, because timestamps such as `%s` do not state one; "+
+	ch.assumedZone = cmp.Or(ch.assumedZone, here)
+	ch.Note(model.TimeZone, ch.stream, "timestamps such as `%s` have no time zone, and were read as %s. To change the "+
+		"zone, use --set %s.time.zone=ZONE, with a name such as Europe/Berlin", example, ch.assumedZone, ch.stream)
+	return ch.assumedZone, fmt.Sprintf("this time zone is a guess, because timestamps such as `%s` do not state one; "+
 		"if it is wrong, set time.zone in edge.yaml", example)
 }
 
@@ -735,17 +739,17 @@ func LocalZone() string {
 }
 
 // localOffset returns this machine's time zone and its current offset from UTC.
-func (a *Chooser) localOffset() (string, time.Duration) {
-	zone, err := decode.Zone(a.ZoneName)
+func (ch *Chooser) localOffset() (string, time.Duration) {
+	zone, err := decode.Zone(ch.ZoneName)
 	if err != nil {
 		return "UTC", 0
 	}
-	_, offset := a.Now.In(zone).Zone()
-	return a.ZoneName, time.Duration(offset) * time.Second
+	_, offset := ch.Now.In(zone).Zone()
+	return ch.ZoneName, time.Duration(offset) * time.Second
 }
 
-// repeatedFor repeats the values of a message-level field once per row.
-func repeatedFor(s *payload.Stats, rows *payload.Stats) *payload.Stats {
+// repeatPerRow repeats the values of a message-level field once per row.
+func repeatPerRow(s *payload.Stats, rows *payload.Stats) *payload.Stats {
 	out := *s
 	if rows.Count > s.Count {
 		out.Times = nil

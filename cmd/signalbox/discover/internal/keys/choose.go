@@ -39,7 +39,7 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 
 	rankElementFields(s, e, keys, ranks)
 	if !settled || s.Drafts[0].Rows != "" {
-		keys = nameElements(s, e, keys, ranks)
+		keys = withElementKeys(s, e, keys, ranks)
 	}
 
 	if !settled {
@@ -72,7 +72,7 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 	}
 
 	if !settled && log != nil {
-		keys = keyByInterval(s, e, keyByContinuity(s, e, keyOfSingleMessages(s, e, keys, log), log), log)
+		keys = keyByInterval(s, e, keyByContinuity(s, e, withRarelySeenKeys(s, e, keys, log), log), log)
 	}
 
 	for n, k := range keys {
@@ -189,9 +189,9 @@ func measurementNameColumn(s *model.Stream, ranks []model.Rank, brief bool) int 
 			continue
 		}
 
-		said := strings.Contains(strings.ToLower(s.Drafts[0].Samples[0].Topic),
+		inTopic := strings.Contains(strings.ToLower(s.Drafts[0].Samples[0].Topic),
 			strings.ToLower(vocab.LastPart(c.Stats.Distinct[0])))
-		if !said && slices.ContainsFunc(c.Stats.Distinct, func(what string) bool {
+		if !inTopic && slices.ContainsFunc(c.Stats.Distinct, func(what string) bool {
 			return vocab.HasMeasurement(what) || vocab.QuantitySuffix.MatchString("_"+what)
 		}) {
 			return i
@@ -212,21 +212,21 @@ func isTopicConstant(s *model.Stream, c *model.Column) bool {
 
 // elementName returns the column that names the elements of a list, even if the list has only one, or -1.
 func elementName(s *model.Stream, ranks []model.Rank) int {
-	room := -1
+	part := -1
 	for i, r := range ranks {
 		switch c := &s.Columns[i]; {
 		case !strings.HasPrefix(c.From, "@.") ||
 			!slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return len(t.Rows) > 1 }):
 		case r == model.RankDevice || (c.From == "@.number" && c.Stats.Repeats):
 			return i
-		case r == model.RankPart && room < 0:
+		case r == model.RankPart && part < 0:
 			constantWord := c.Stats.Words > 0 && len(c.Stats.Distinct) == 1
 			if constantWord && !s.Drafts[0].Several && !traits.HasRowTimes(s.Drafts[0]) {
-				room = i
+				part = i
 			}
 		}
 	}
-	return room
+	return part
 }
 
 // demoteCounts clears the rank of numeric columns that are named after devices, if there are several. They are counts,
@@ -251,17 +251,17 @@ func demoteCounts(s *model.Stream, ranks []model.Rank) {
 
 // demoteMessageIDs clears the rank of IDs that never recur while those of another column do.
 func demoteMessageIDs(s *model.Stream, e *model.Readings, ranks []model.Rank) {
-	var passing []int
+	var transient []int
 	for i, r := range ranks {
 		if r == model.RankDevice && len(s.Columns[i].Stats.Distinct) > 2 && !e.Returns(i) {
-			passing = append(passing, i)
+			transient = append(transient, i)
 		}
 	}
 
 	for i, r := range ranks {
 		namesDevice := r == model.RankDevice || (s.Columns[i].InTopic && s.Columns[i].Key)
 		if namesDevice && e.Returns(i) {
-			for _, k := range passing {
+			for _, k := range transient {
 				ranks[k] = model.RankNone
 			}
 			return
@@ -269,8 +269,8 @@ func demoteMessageIDs(s *model.Stream, e *model.Readings, ranks []model.Rank) {
 	}
 }
 
-// nameElements adds the keys that identify list elements. Position is the last resort, because order may change.
-func nameElements(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank) []int {
+// withElementKeys adds the keys that identify list elements. Position is the last resort, because order may change.
+func withElementKeys(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank) []int {
 	// Words such as grid_on and grid_off are not states if each list has both.
 	for i, c := range s.Columns {
 		if ranks[i] != model.RankNone || c.Stats.Words != c.Stats.Count || !vocab.KindWord.MatchString(c.Name) {
@@ -343,7 +343,7 @@ func isListIndex(c *model.Column) bool {
 // same in each list. Other numbers are readings.
 func mayNameElements(s *model.Stream, e *model.Readings, keys []int, c int, r model.Rank) bool {
 	switch col := &s.Columns[c]; {
-	case col.Type == "STRING", r == model.RankPosition, movesInLists(s, e, keys, c):
+	case col.Type == "STRING", r == model.RankPosition, changesListPosition(s, e, keys, c):
 		return true
 	case r == model.RankAnyName:
 		unique := stableInLists(e, keys, c) && !haveDuplicates(e, withKey(keys, c))
@@ -478,8 +478,8 @@ func resolveContradictions(s *model.Stream, e *model.Readings, keys []int, ranks
 			}
 		}
 
-		passing := func() bool { return isTransient(s, e, keys, best) || (unsure && describesEvent(s, e, keys, best)) }
-		if log != nil && passing() {
+		transient := func() bool { return isTransient(s, e, keys, best) || (unsure && describesEvent(s, e, keys, best)) }
+		if log != nil && transient() {
 			refused = append(refused, best)
 			ranks[best] = model.RankNone
 			s.Columns[best].KeyRejected = !s.Columns[best].Stats.AreStates()
@@ -569,7 +569,7 @@ func LacksParentKey(t *model.Draft, streams []*model.Stream) bool {
 	})
 }
 
-// maxKeyColumns is the largest number of key columns that nameElements chooses.
+// maxKeyColumns is the largest number of key columns that withElementKeys chooses.
 const maxKeyColumns = 8
 
 // withCounterKeys adds the vehicle, door and class to a passenger counter's key, unless it covers them already. More
@@ -623,9 +623,9 @@ func eventKeys(s *model.Stream, e *model.Readings, keys []int, ranks []model.Ran
 
 // namesEventSource reports a column whose name and values identify the source of an event.
 func namesEventSource(s *model.Stream, e *model.Readings, keys []int, i int, r model.Rank) bool {
-	c, k := &s.Columns[i], e.Sequence(keys, i)
+	c, seq := &s.Columns[i], e.Sequence(keys, i)
 	numberedActuator := vocab.ActuatorName.MatchString(c.Name) && c.Stats.Integers && c.Stats.Max > 1
-	polled := k.Quick*2 >= k.Changes || (k.InTurn && len(c.Stats.Distinct) > 2)
+	polled := seq.Quick*2 >= seq.Changes || (seq.InTurn && len(c.Stats.Distinct) > 2)
 	switch {
 	case numberedActuator && polled && len(s.Measurements()) > 1: // such as the valves of an irrigation system
 		return true

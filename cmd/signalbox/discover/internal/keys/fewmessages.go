@@ -26,7 +26,7 @@ const (
 
 // singleDeviceID returns the constant field that most likely identifies the device, and its likelihood. It returns -1
 // and notAnID if there is none, or if one of keys is as good.
-func singleDeviceID(s *model.Stream, e *model.Readings, keys []int) (best, like int) {
+func singleDeviceID(s *model.Stream, e *model.Readings, keys []int) (best, likelihood int) {
 	if traits.KeyNamesDevices(s, e, keys) ||
 		slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return t.Profile != nil }) {
 		return -1, notAnID
@@ -39,15 +39,15 @@ func singleDeviceID(s *model.Stream, e *model.Readings, keys []int) (best, like 
 		case slices.ContainsFunc(keys, func(k int) bool { return k == i || containsField(&s.Columns[k], c) }):
 			have = max(have, nameLikelihood(c))
 		case c.InTopic:
-		case nameLikelihood(c) > like, nameLikelihood(c) == deviceID && mayBeModel(&s.Columns[best], c):
-			best, like = i, nameLikelihood(c)
+		case nameLikelihood(c) > likelihood, nameLikelihood(c) == deviceID && mayBeModel(&s.Columns[best], c):
+			best, likelihood = i, nameLikelihood(c)
 		}
 	}
 
-	if like <= have {
+	if likelihood <= have {
 		return -1, notAnID
 	}
-	return best, like
+	return best, likelihood
 }
 
 // containsField reports a topic level that contains the value of a field.
@@ -108,12 +108,12 @@ func mayBeModel(c *model.Column, beside *model.Column) bool {
 
 // withSingleDeviceID adds the result of singleDeviceID to keys. An uncertain column is only marked.
 func withSingleDeviceID(s *model.Stream, e *model.Readings, keys []int) []int {
-	switch at, like := singleDeviceID(s, e, keys); {
-	case like > possibleID:
+	switch at, likelihood := singleDeviceID(s, e, keys); {
+	case likelihood > possibleID:
 		return append(keys, at)
-	case like == possibleID:
+	case likelihood == possibleID:
 		s.Columns[at].MaybeKey = true
-	case len(keys) > 0 && !slices.ContainsFunc(keys, func(k int) bool { return !namesPoints(&s.Columns[k]) }):
+	case len(keys) > 0 && !slices.ContainsFunc(keys, func(k int) bool { return !holdsShortListNames(&s.Columns[k]) }):
 		if at, _ := singleDeviceID(s, e, nil); at >= 0 && strings.HasPrefix(s.Columns[at].From, "$.") {
 			s.Columns[at].MaybeKey = true
 		}
@@ -121,24 +121,24 @@ func withSingleDeviceID(s *model.Stream, e *model.Readings, keys []int) []int {
 	return keys
 }
 
-// namesPoints reports a column of short names in a list. The list of the next gateway may have the same names.
-func namesPoints(c *model.Column) bool {
+// holdsShortListNames reports a column of short names in a list. The list of the next gateway may have the same names.
+func holdsShortListNames(c *model.Column) bool {
 	return strings.Contains(c.From, "@") && !vocab.IsHardID(c.Stats.First())
 }
 
-// keyOfSingleMessages adds keys whose values rarely or never recur.
-func keyOfSingleMessages(s *model.Stream, e *model.Readings, keys []int, log *Guesses) []int {
+// withRarelySeenKeys adds keys whose values rarely or never recur.
+func withRarelySeenKeys(s *model.Stream, e *model.Readings, keys []int, log *Guesses) []int {
 	for {
-		c := likeliestName(s, e, keys)
+		c := likeliestKey(s, e, keys)
 		if c < 0 {
 			return keys
 		}
 
-		col, k, known := &s.Columns[c], e.Sequence(keys, c), traits.KeyNamesDevices(s, e, keys)
+		col, seq, known := &s.Columns[c], e.Sequence(keys, c), traits.KeyNamesDevices(s, e, keys)
 		sure := traits.HasDeviceOnlyName(col)
 		messageID := traits.MayBeMessageID(col)
-		irregular := !k.Slow && !k.Even
-		firstBurst := !known && k.Quick == k.Changes
+		irregular := !seq.Slow && !seq.Even
+		firstBurst := !known && seq.Quick == seq.Changes
 		perMessage := col.Stats.ArePerMessage() && messageID
 		onlyKeysRecur := col.Stats.NeverRepeat() && e.Varies(keys) && e.KeysRepeat(keys)
 		mayBeDevice := !messageID || firstBurst
@@ -153,10 +153,10 @@ func keyOfSingleMessages(s *model.Stream, e *model.Readings, keys []int, log *Gu
 		case !e.Brief && (perMessage || onlyKeysRecur): // a device would have sent again by now
 			col.KeyRejected = true
 			return keys
-		case k.Slow && (k.Even || extraNumber): // the values change at the reporting interval of one device
+		case seq.Slow && (seq.Even || extraNumber): // the values change at the reporting interval of one device
 			col.KeyRejected = sure && col.Type == "STRING"
 			return keys
-		case likelySameDevice(s, e, k, keys, c, known):
+		case likelySameDevice(s, e, seq, keys, c, known):
 			plausible := !known || sure || vocab.Visitor.MatchString(col.Name)
 			col.KeyRejected = plausible || (!e.Grows(keys, c, 2) && len(col.Stats.Distinct[0]) < traits.LongToken)
 			return keys
@@ -170,18 +170,18 @@ func keyOfSingleMessages(s *model.Stream, e *model.Readings, keys []int, log *Gu
 
 // likelySameDevice reports whether a new value of c more likely marks the next message than another device. known
 // says that keys already identify devices.
-func likelySameDevice(s *model.Stream, e *model.Readings, k model.Sequence, keys []int, c int, known bool) bool {
+func likelySameDevice(s *model.Stream, e *model.Readings, seq model.Sequence, keys []int, c int, known bool) bool {
 	switch {
-	case known && (k.Slow || !e.TooFewMessages(keys)):
+	case known && (seq.Slow || !e.TooFewMessages(keys)):
 		return true
 	case known && traits.MayBeMessageID(&s.Columns[c]) && !traits.Jumps(s, e, keys):
 		return true
 	}
-	return e.Grows(keys, c, math.Inf(1)) && (known || k.Pairs >= minPairs)
+	return e.Grows(keys, c, math.Inf(1)) && (known || seq.Pairs >= minPairs)
 }
 
-// likeliestName returns the best candidate for keyOfSingleMessages, or -1.
-func likeliestName(s *model.Stream, e *model.Readings, keys []int) int {
+// likeliestKey returns the best candidate for withRarelySeenKeys, or -1.
+func likeliestKey(s *model.Stream, e *model.Readings, keys []int) int {
 	best := -1
 	first := math.MaxInt
 	for i := range s.Columns {
@@ -207,11 +207,11 @@ func likeliestName(s *model.Stream, e *model.Readings, keys []int) int {
 			continue
 		}
 
-		k := e.Sequence(keys, i)
-		oneInterval := !e.Brief && k.Even && k.Slow
-		never := k.Changes == k.Pairs && k.Returns == 0 && !oneInterval
-		rarely := e.Brief && k.Changes*4 > k.Pairs*3 && !e.KeysRepeat(withKey(keys, i))
-		if k.Pairs > 0 && (never || rarely) {
+		seq := e.Sequence(keys, i)
+		oneInterval := !e.Brief && seq.Even && seq.Slow
+		never := seq.Changes == seq.Pairs && seq.Returns == 0 && !oneInterval
+		rarely := e.Brief && seq.Changes*4 > seq.Pairs*3 && !e.KeysRepeat(withKey(keys, i))
+		if seq.Pairs > 0 && (never || rarely) {
 			best = i
 			first = order
 		}

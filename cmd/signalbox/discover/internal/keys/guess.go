@@ -52,34 +52,34 @@ var displayText = vocab.Compile(`\*\*|[!?]$|\.\.\.|\S  +\S`)
 // likelyKey is the default for a column supported only by the readings. It is false for a number that behaves like a
 // measurement, and for rarely recurring values where the topic identifies the devices.
 func likelyKey(s *model.Stream, e *model.Readings, c int, keys []int) bool {
-	col, k := &s.Columns[c], e.Sequence(keys, c)
+	col, seq := &s.Columns[c], e.Sequence(keys, c)
 	levels := traits.InTopic(s, keys)
 	numeric := traits.MayMeasure(col)
 	namedAsID := vocab.IDWord.MatchString(col.Name)
 	quantity := numeric && (vocab.QuantityOf(col.Name) != "" || vocab.HowManyOf.MatchString(col.Name))
-	passerBy := vocab.PersonWord.MatchString(col.Name) && k.Returns == 0
-	freshUUID := vocab.UUID.MatchString(col.Stats.First()) && traits.MayBeMessageID(col) && k.Returns == 0
+	passerBy := vocab.PersonWord.MatchString(col.Name) && seq.Returns == 0
+	freshUUID := vocab.UUID.MatchString(col.Stats.First()) && traits.MayBeMessageID(col) && seq.Returns == 0
 
 	switch {
 	case slices.ContainsFunc(col.Stats.Distinct, displayText.MatchString), holdsRawBytes(s, e, keys, c):
 		return false
-	case quantity && !k.Together && !namedAsID:
+	case quantity && !seq.Together && !namedAsID:
 		return false
 	case e.Varies(levels) && vocab.StateName.MatchString(col.Name):
 		return false
 	case passerBy && len(levels) > 0 && len(s.Measurements()) == 0: // such as people at a gate
 		return false
-	case freshUUID && k.Even && k.Pairs > minPairs: // the UUIDs arrive at the reporting interval of one device
+	case freshUUID && seq.Even && seq.Pairs > minPairs: // the UUIDs arrive at the reporting interval of one device
 		return false
-	case onlyChanges(s, e, k, c, keys), isKindOfUplink(s, e, keys, c):
+	case isChangingProperty(s, e, seq, c, keys), isKindOfUplink(s, e, keys, c):
 		return false
 	case namedAsID || model.FirstWord(col.Name) == "id" || vocab.OwnPlace.MatchString(col.From):
 		return true
-	case numeric && !e.SideBySide(k, keys, c) && behavesAsMeasurement(s, e, k, keys, c):
+	case numeric && !e.SideBySide(seq, keys, c) && behavesAsMeasurement(s, e, seq, keys, c):
 		return false
 	}
 
-	weak := k.Returns < 2 && traits.RankByName(*col) == model.RankAnyName
+	weak := seq.Returns < 2 && traits.RankByName(*col) == model.RankAnyName
 	return !weak || !e.Varies(levels) || s.HasValue()
 }
 
@@ -96,20 +96,20 @@ func holdsRawBytes(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 }
 
 // behavesAsMeasurement reports a number that often repeats, varies little, or follows no polling order.
-func behavesAsMeasurement(s *model.Stream, e *model.Readings, k model.Sequence, keys []int, c int) bool {
+func behavesAsMeasurement(s *model.Stream, e *model.Readings, seq model.Sequence, keys []int, c int) bool {
 	switch v := s.Columns[c].Stats; {
-	case k.Changes*4 < k.Pairs*3, v.Max-v.Min < v.Max/narrowRange && k.Even:
+	case seq.Changes*4 < seq.Pairs*3, v.Max-v.Min < v.Max/narrowRange && seq.Even:
 		return true
-	case k.InTurn:
+	case seq.InTurn:
 		return false
 	}
 	sparse := e.Filled(c)*8 < len(e.Instants)*7 // many readings would have no device
 	return e.Varies(keys) || (sparse && traits.Splits(s, e, keys, c))
 }
 
-// onlyChanges reports whether column c is merely a changing property of devices that keys already identify for certain.
-// It is no ID, and its values neither coexist nor take turns with measurements of their own.
-func onlyChanges(s *model.Stream, e *model.Readings, k model.Sequence, c int, keys []int) bool {
+// isChangingProperty reports whether column c is merely a changing property of devices that keys already identify for
+// certain. It is no ID, and its values neither coexist nor take turns with measurements of their own.
+func isChangingProperty(s *model.Stream, e *model.Readings, seq model.Sequence, c int, keys []int) bool {
 	own := &s.Columns[c]
 	named := slices.ContainsFunc(keys, func(i int) bool {
 		o := &s.Columns[i]
@@ -127,7 +127,7 @@ func onlyChanges(s *model.Stream, e *model.Readings, k model.Sequence, c int, ke
 	if !named || s.HasValue() || isID {
 		return false
 	}
-	return !measured || (!k.InTurn && !e.SideBySide(k, keys, c))
+	return !measured || (!seq.InTurn && !e.SideBySide(seq, keys, c))
 }
 
 // HasColumns returns an error for the first name that is not a column of every reading.

@@ -69,13 +69,13 @@ func keyByContinuity(s *model.Stream, e *model.Readings, keys []int, log *Guesse
 			continue
 		}
 
-		passing := slices.DeleteFunc(slices.Clone(keys), func(k int) bool { return e.Sequence(with, k).Changes == 0 })
+		transient := slices.DeleteFunc(slices.Clone(keys), func(k int) bool { return e.Sequence(with, k).Changes == 0 })
 		needed := func(k int) bool {
 			o := e.Sequence(with, k)
 			alternates := o.InTurn || o.Stays*4 < o.Pairs
 			return traits.Identifies(&s.Columns[k]) || alternates || !e.Shared(with, k)
 		}
-		if len(passing) == 0 || slices.ContainsFunc(passing, needed) {
+		if len(transient) == 0 || slices.ContainsFunc(transient, needed) {
 			continue
 		}
 
@@ -83,7 +83,7 @@ func keyByContinuity(s *model.Stream, e *model.Readings, keys []int, log *Guesse
 			continue
 		}
 
-		for _, k := range passing {
+		for _, k := range transient {
 			keys = traits.Without(keys, k)
 			s.Columns[k].KeyRejected = true
 		}
@@ -122,8 +122,8 @@ func mayNameRows(c *model.Column) bool {
 
 // repeatsInBursts reports a measurement whose bursts only repeat the same value.
 func repeatsInBursts(e *model.Readings, c int, keys []int) bool {
-	k := e.Sequence(keys, c)
-	return k.Quick == 0 && k.Changes+k.Stays < k.Pairs
+	seq := e.Sequence(keys, c)
+	return seq.Quick == 0 && seq.Changes+seq.Stays < seq.Pairs
 }
 
 // longerLivedKey returns a column whose values keep their reporting interval while key k changes permanently, or -1. It
@@ -156,9 +156,9 @@ func longerLivedKey(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	return -1
 }
 
-// movesInLists reports whether the numbers in column c occur once per list at varying positions, and the measurements
-// follow these numbers more closely than the positions.
-func movesInLists(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+// changesListPosition reports whether the numbers in column c occur once per list at varying positions, and the
+// measurements follow these numbers more closely than the positions.
+func changesListPosition(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	const minMoves, minJumps = 3, 6
 	with := withKey(keys, c)
 	at := slices.Index(e.IsPosition, true)

@@ -96,7 +96,7 @@ func rankInStream(s *model.Stream, e *model.Readings, i int) model.Rank {
 // number that has been constant so far on devices with their own topics.
 func isLaterValue(s *model.Stream, e *model.Readings, i int) bool {
 	c := &s.Columns[i]
-	if !laterInLine.MatchString(c.From) {
+	if !laterCSVPosition.MatchString(c.From) {
 		return false
 	}
 
@@ -111,7 +111,7 @@ func isLaterValue(s *model.Stream, e *model.Readings, i int) bool {
 	return e.GroupCount(topics) > 1 && changed == 0 && c.Stats.Max < minNumericID
 }
 
-var laterInLine = vocab.Compile(`^\$\[([2-9]|\d\d+)\]$`)
+var laterCSVPosition = vocab.Compile(`^\$\[([2-9]|\d\d+)\]$`)
 
 // mayBeName reports a column named like a device or place, or one that holds words and is not named like a value.
 func mayBeName(c *model.Column) bool {

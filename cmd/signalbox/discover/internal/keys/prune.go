@@ -16,7 +16,7 @@ import (
 func pruneKeys(s *model.Stream, e *model.Readings, keys []int, canReport bool) []int {
 	for _, i := range slices.Clone(keys) {
 		switch c, rest := &s.Columns[i], traits.Without(keys, i); {
-		case ownsNumbers(s, e, keys, i):
+		case hasOwnNumbering(s, e, keys, i):
 		case repeatsTopic(s, e, rest, i), isRedundantModel(s, e, keys, i), isMeasurementName(s, e, keys, i):
 			keys = rest
 		case c.KeyFixed:
@@ -64,7 +64,7 @@ func isRedundantMessageID(s *model.Stream, e *model.Readings, keys []int, i int)
 func describesMessage(s *model.Stream, e *model.Readings, keys []int, i int) bool {
 	rest := traits.Without(keys, i)
 	switch {
-	case countsMessages(s, e, keys, i), isGateway(s, e, keys, i):
+	case isMessageCounter(s, e, keys, i), isGateway(s, e, keys, i):
 		return true
 	case s.Columns[i].KeyGuessed:
 		return false
@@ -77,13 +77,13 @@ func describesMessage(s *model.Stream, e *model.Readings, keys []int, i int) boo
 // isSendReason reports a field beside a device key that only says why a message was sent. As a key, each reason would
 // leave a stale row.
 func isSendReason(s *model.Stream, e *model.Readings, rest []int, c int) bool {
-	col, k := &s.Columns[c], e.Sequence(rest, c)
+	col, seq := &s.Columns[c], e.Sequence(rest, c)
 	field := !col.InTopic && !col.Tag
-	sequential := k.Changes > 0 && !k.Together
+	sequential := seq.Changes > 0 && !seq.Together
 	if !field || !sequential || !e.Varies(rest) {
 		return false
 	}
-	return (k.Returns == 0 || traits.ContradictionsResolved(e, s, rest, c) == 0) &&
+	return (seq.Returns == 0 || traits.ContradictionsResolved(e, s, rest, c) == 0) &&
 		!slices.ContainsFunc(col.Stats.Distinct, func(v string) bool { return !vocab.Occasion.MatchString(vocab.Snake(v)) })
 }
 
@@ -169,7 +169,7 @@ func namesOnlyMeasurements(s *model.Stream, e *model.Readings, level int, keys [
 	for name, devices := range names {
 		text := e.Texts[level][name]
 		numbered := vocab.Digits.MatchString(text) || vocab.IsHardID(text) || vocab.NumberedPart.MatchString(text)
-		if numbered || (len(devices) < 2 && !vocab.IsKnownWord(component.ReplaceAllString(text, ""))) {
+		if numbered || (len(devices) < 2 && !vocab.IsKnownWord(componentNumber.ReplaceAllString(text, ""))) {
 			return false
 		}
 	}
@@ -198,5 +198,5 @@ func isAboutMessage(s *model.Stream, e *model.Readings, i, kind int) bool {
 	return technical || (traits.IsMetadata(c) && !vocab.Position.MatchString(c.Name))
 }
 
-// component matches the number of a Shelly component, as in temperature:0.
-var component = regexp.MustCompile(`:\d+$`)
+// componentNumber matches the number of a Shelly component, as in temperature:0.
+var componentNumber = regexp.MustCompile(`:\d+$`)

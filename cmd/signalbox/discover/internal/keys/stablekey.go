@@ -55,7 +55,7 @@ func deviceIDFor(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	replaceable := !key.InTopic && !key.KeyFixed && len(key.Stats.Distinct) > 1
 	related := replaceable && foreignName && !s.HasValue()
 
-	if id := idOfNumbered(s, e, keys, k); id >= 0 {
+	if id := numberedFieldAddress(s, e, keys, k); id >= 0 {
 		return id
 	}
 

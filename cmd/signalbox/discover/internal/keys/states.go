@@ -42,17 +42,17 @@ func isState(s *model.Stream, e *model.Readings, ranks []model.Rank, keys []int,
 		return true
 	}
 
-	switch k := e.Sequence(keys, columns...); {
-	case k.Together:
+	switch seq := e.Sequence(keys, columns...); {
+	case seq.Together:
 		return false
-	case binary && (k.Even || len(keys) > 0):
+	case binary && (seq.Even || len(keys) > 0):
 		return true // the values mean off and on
-	case k.Changes == k.Pairs && k.Returns == 0: // each value occurred once
-		return number && k.Pairs >= minPairs
-	case k.Even && !k.InTurn:
+	case seq.Changes == seq.Pairs && seq.Returns == 0: // each value occurred once
+		return number && seq.Pairs >= minPairs
+	case seq.Even && !seq.InTurn:
 		return true
-	case number && k.Pairs >= minPairs:
-		return k.Returns == 0 || !e.KeysRepeat(slices.Concat(keys, columns))
+	case number && seq.Pairs >= minPairs:
+		return seq.Returns == 0 || !e.KeysRepeat(slices.Concat(keys, columns))
 	}
 	return false
 }
@@ -65,18 +65,18 @@ func withoutStates(s *model.Stream, e *model.Readings, ranks []model.Rank, keys 
 		if steady != nil && !slices.Contains(steady, c) {
 			rest = steady
 		}
-		k := e.Sequence(rest, c)
+		seq := e.Sequence(rest, c)
 
 		switch {
-		case col.KeyFixed, k.Together, ownsNumbers(s, e, keys, c):
+		case col.KeyFixed, seq.Together, hasOwnNumbering(s, e, keys, c):
 		case e.Collisions(traits.Without(keys, c)) > e.Collisions(keys):
-		case !col.InTopic && k.Changes == 0 && traits.Splits(s, e, rest, c):
+		case !col.InTopic && seq.Changes == 0 && traits.Splits(s, e, rest, c):
 			keys = traits.Without(keys, c)
 			ranks[c] = model.RankNone
 		case isTransient(s, e, traits.Without(keys, c), c):
 			keys, ranks[c], col.KeyRejected = traits.Without(keys, c), model.RankNone, !col.Stats.AreStates()
-		case k.Changes > 0 && behavesAsState(s, e, k, rest, c, ranks[c]):
-			likeID := !k.Even || k.Changes == k.Pairs || traits.Identifies(col)
+		case seq.Changes > 0 && behavesAsState(s, e, seq, rest, c, ranks[c]):
+			likeID := !seq.Even || seq.Changes == seq.Pairs || traits.Identifies(col)
 			col.KeyRejected = col.InTopic || (ranks[c] == model.RankDevice && likeID)
 			keys = traits.Without(keys, c)
 			ranks[c] = model.RankNone
@@ -105,12 +105,12 @@ func devicesKnownWithout(s *model.Stream, e *model.Readings, rest []int, c int) 
 // isTransient reports whether c is an unproven key field, such as a card or a program phase, although the devices are
 // known without it.
 func isTransient(s *model.Stream, e *model.Readings, rest []int, c int) bool {
-	col, k := &s.Columns[c], e.Sequence(rest, c)
+	col, seq := &s.Columns[c], e.Sequence(rest, c)
 	partNumber := strings.HasPrefix(col.From, "@.") && vocab.PartNumber.MatchString(col.Name)
-	structural := col.InTopic || k.Together || partNumber
-	noEvidence := k.Changes == 0 || (k.Pairs < minPairs && !k.Slow)
-	lingers := k.Returns == 0 && k.Stays > k.Changes
-	likeDevice := k.InTurn || model.RankOf(col) == model.RankDevice
+	structural := col.InTopic || seq.Together || partNumber
+	noEvidence := seq.Changes == 0 || (seq.Pairs < minPairs && !seq.Slow)
+	lingers := seq.Returns == 0 && seq.Stays > seq.Changes
+	likeDevice := seq.InTurn || model.RankOf(col) == model.RankDevice
 
 	switch {
 	case structural, noEvidence, !devicesKnownWithout(s, e, rest, c):
@@ -122,14 +122,14 @@ func isTransient(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	case lingers && e.Varies(traits.InTopic(s, rest)) && traits.RankByName(*col) != model.RankPart:
 		// The value lasts for a while and never returns, as that of a workpiece does.
 		return true
-	case e.SideBySide(k, rest, c):
+	case e.SideBySide(seq, rest, c):
 		return false
 	// The values are sensors behind gateways.
-	case k.Returns > 2 && likeDevice && traits.ContradictionsResolved(e, s, rest, c) > 0:
+	case seq.Returns > 2 && likeDevice && traits.ContradictionsResolved(e, s, rest, c) > 0:
 		return false
 	}
 
-	return !traits.Proves(s, e, k, rest, c) && (e.Shared(rest, c) || !traits.Identifies(col))
+	return !traits.Proves(s, e, seq, rest, c) && (e.Shared(rest, c) || !traits.Identifies(col))
 }
 
 // steadyKey returns the fewest keys that give each of several devices a regular interval, or nil.
@@ -148,19 +148,19 @@ func steadyKey(s *model.Stream, e *model.Readings, keys []int) []int {
 }
 
 // behavesAsState reports a column that changes within the rows of other keys, as a state does.
-func behavesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int, r model.Rank) bool {
+func behavesAsState(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, c int, r model.Rank) bool {
 	col := &s.Columns[c]
 	known := e.Varies(rest)
 	shared := e.Shared(rest, c)
-	once := k.Changes == k.Pairs && k.Returns == 0
+	once := seq.Changes == seq.Pairs && seq.Returns == 0
 	needless := traits.ContradictionsResolved(e, s, rest, c) == 0 // nothing contradicts without it
 	redundant := known && shared && needless
 	besideMeasurement := redundant && s.MainValue() != nil && !s.MainValue().Stats.Integers
-	idle := besideMeasurement && !e.SideBySide(k, rest, c)
+	idle := besideMeasurement && !e.SideBySide(seq, rest, c)
 	text := col.Type == "STRING"
-	unproven := needless || k.Returns < 2
-	oneInterval := k.Even && !k.InTurn
-	lingers := k.Even && k.Returns == 0 && k.Stays > k.Changes
+	unproven := needless || seq.Returns < 2
+	oneInterval := seq.Even && !seq.InTurn
+	lingers := seq.Even && seq.Returns == 0 && seq.Stays > seq.Changes
 	namedAsKey := traits.HasDeviceName(col) || traits.RankByName(*col) == model.RankPart
 	onOff := !text && col.Stats.Max == 1 && vocab.ActuatorName.MatchString(col.Name)
 	onlyDeviceKey := len(rest) == 0 && r == model.RankDevice
@@ -169,7 +169,7 @@ func behavesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest [
 	switch {
 	case vocab.AreMeasured(col.Stats.Distinct) && !col.Stats.AreStates():
 		return false
-	case col.InTopic && isTransientLevel(s, e, k, rest, c):
+	case col.InTopic && isTransientLevel(s, e, seq, rest, c):
 		return true
 	case col.InTopic:
 		// Numeric levels after c are its parts, so they do not count as devices.
@@ -177,11 +177,11 @@ func behavesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest [
 			return i > c && !slices.ContainsFunc(s.Columns[i].Stats.Distinct, payload.NotNumber)
 		})
 		words := e.Varies(before) && shared && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID)
-		occasional := idle && k.Returns > 1 && !traits.Regular(s)
+		occasional := idle && seq.Returns > 1 && !traits.Regular(s)
 		likeState := col.Stats.AreStates() || occasional
-		return words && likeState && !e.SideBySide(k, rest, c)
-	case known && k.Even && k.Pairs >= minPairs: // such as trips of a bus, or cards at a charger
-		mayBeDevices := k.InTurn || (newNames && !shared)
+		return words && likeState && !e.SideBySide(seq, rest, c)
+	case known && seq.Even && seq.Pairs >= minPairs: // such as trips of a bus, or cards at a charger
+		mayBeDevices := seq.InTurn || (newNames && !shared)
 		return idle || (unproven && !mayBeDevices)
 	case !known && lingers && !namedAsKey: // such as the workpieces of one machine
 		return true
@@ -199,20 +199,20 @@ func behavesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest [
 		return true
 	}
 
-	sparseCount := !text && !inEveryRow(e, c) && k.Returns < 2 // a count that is omitted when zero
+	sparseCount := !text && !inEveryRow(e, c) && seq.Returns < 2 // a count that is omitted when zero
 	likeValue := oneInterval || sparseCount
-	return k.Pairs >= minPairs && likeValue && unproven
+	return seq.Pairs >= minPairs && likeValue && unproven
 }
 
 // isTransientLevel reports a topic level that holds a request number, a measurement ID or a vehicle's location.
-func isTransientLevel(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+func isTransientLevel(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, c int) bool {
 	const minRequests = 6
-	if k.Returns != 0 {
+	if seq.Returns != 0 {
 		return false
 	}
 
-	if v := s.Columns[c].Stats; k.Changes == k.Pairs && k.Slow && e.Varies(traits.InTopic(s, rest)) {
-		periodic := k.Even && k.Pairs >= minRequests
+	if v := s.Columns[c].Stats; seq.Changes == seq.Pairs && seq.Slow && e.Varies(traits.InTopic(s, rest)) {
+		periodic := seq.Even && seq.Pairs >= minRequests
 		counts := periodic || (v.Max > payload.MaxPositions && e.Grows(rest, c, 1))
 		requestNumber := counts && !slices.ContainsFunc(v.Distinct, payload.NotNumber)
 		if requestNumber || (!e.Brief && v.ArePerMessage()) {
@@ -221,7 +221,7 @@ func isTransientLevel(s *model.Stream, e *model.Readings, k model.Sequence, rest
 	}
 
 	beforeDevice := len(rest) > 0 && slices.Max(rest) > c
-	return k.Stays > 2*k.Changes && beforeDevice && slices.ContainsFunc(s.Columns, traits.Moving)
+	return seq.Stays > 2*seq.Changes && beforeDevice && slices.ContainsFunc(s.Columns, traits.Moving)
 }
 
 // hasDeviceKey reports whether one of keys identifies several devices. If other is also named like a device, the column
@@ -238,11 +238,11 @@ func hasDeviceKey(s *model.Stream, keys []int, other *model.Column) bool {
 // tracksMeasurements reports a column that merely correlates with the measurements, like a state.
 // Where the devices are known, that does not make it a key.
 func tracksMeasurements(s *model.Stream, e *model.Readings, keys []int, c int) bool {
-	col, k := &s.Columns[c], e.Sequence(keys, c)
-	if !hasDeviceKey(s, keys, col) || k.Pairs < minPairs {
+	col, seq := &s.Columns[c], e.Sequence(keys, c)
+	if !hasDeviceKey(s, keys, col) || seq.Pairs < minPairs {
 		return false
 	}
-	likeDevices := k.InTurn || e.SideBySide(k, keys, c) || traits.Toggles(s, e, keys, c)
+	likeDevices := seq.InTurn || e.SideBySide(seq, keys, c) || traits.Toggles(s, e, keys, c)
 	if likeDevices || (vocab.AreMeasured(col.Stats.Distinct) && !col.Stats.AreStates()) {
 		return false
 	}
@@ -252,8 +252,8 @@ func tracksMeasurements(s *model.Stream, e *model.Readings, keys []int, c int) b
 // describesEvent reports a field that says what happened to a device, or who did it, beside a certain device key. It
 // resolves no contradiction and is not named like a part of a device.
 func describesEvent(s *model.Stream, e *model.Readings, rest []int, c int) bool {
-	col, k := &s.Columns[c], e.Sequence(rest, c)
-	newWords := k.Returns == 0 && col.Type == "STRING" && !traits.Identifies(col)
+	col, seq := &s.Columns[c], e.Sequence(rest, c)
+	newWords := seq.Returns == 0 && col.Type == "STRING" && !traits.Identifies(col)
 	sure := func(i int) bool {
 		o := &s.Columns[i]
 		byProfile := o.InTopic && s.Drafts[0].Profile != nil && newWords
@@ -262,12 +262,12 @@ func describesEvent(s *model.Stream, e *model.Readings, rest []int, c int) bool 
 		return byProfile || (len(o.Stats.Distinct) > 1 && identifies)
 	}
 
-	notSequential := k.Together || k.Changes == 0 || len(col.Stats.Distinct) < 2
+	notSequential := seq.Together || seq.Changes == 0 || len(col.Stats.Distinct) < 2
 	if col.InTopic || col.Tag || notSequential {
 		return false
 	}
 
-	namedAsDevice := traits.HasDeviceOnlyName(col) && (col.Name != "name" || k.Returns > 0)
+	namedAsDevice := traits.HasDeviceOnlyName(col) && (col.Name != "name" || seq.Returns > 0)
 	namedAsKey := namedAsDevice || traits.RankByName(*col) == model.RankPart
 	if namedAsKey || traits.NamesNumber(s, c) || !slices.ContainsFunc(rest, sure) {
 		return false
@@ -287,31 +287,31 @@ func describesEvent(s *model.Stream, e *model.Readings, rest []int, c int) bool 
 		}
 	}
 
-	polled := k.InTurn && (k.Quick > 0 || k.Even)
-	return !e.SideBySide(k, rest, c) && !traits.Toggles(s, e, rest, c) && !polled
+	polled := seq.InTurn && (seq.Quick > 0 || seq.Even)
+	return !e.SideBySide(seq, rest, c) && !traits.Toggles(s, e, rest, c) && !polled
 }
 
-// countsMessages reports an extra key generated per message: a UUID that never recurs, or a number that grows.
-func countsMessages(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+// isMessageCounter reports an extra key generated per message: a UUID that never recurs, or a number that grows.
+func isMessageCounter(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col, rest := &s.Columns[c], traits.Without(keys, c)
-	k := e.Sequence(rest, c)
+	seq := e.Sequence(rest, c)
 	deviceKey := col.InTopic || traits.HasDeviceOnlyName(col) || len(rest) == 0
-	sequential := k.Changes > 0 && !k.Together
+	sequential := seq.Changes > 0 && !seq.Together
 	if deviceKey || !sequential || e.Collisions(rest) > e.Collisions(keys) {
 		return false
 	}
 
 	if vocab.UUID.MatchString(col.Stats.First()) {
-		return k.Returns == 0 && k.Stays == 0 && e.Varies(rest)
+		return seq.Returns == 0 && seq.Stays == 0 && e.Varies(rest)
 	}
 
 	large := col.Stats.Words == 0 && col.Stats.Min > payload.MaxPositions*payload.MaxPositions
-	freshIDs := traits.Identifies(col) && k.Returns == 0 && k.Changes > 1
-	return large && freshIDs && rises(e, rest, c)
+	freshIDs := traits.Identifies(col) && seq.Returns == 0 && seq.Changes > 1
+	return large && freshIDs && risesWithTime(e, rest, c)
 }
 
-// rises reports whether the numbers in column c grow with the time of the rows, within each device.
-func rises(e *model.Readings, keys []int, c int) bool {
+// risesWithTime reports whether the numbers in column c grow with the time of the rows, within each device.
+func risesWithTime(e *model.Readings, keys []int, c int) bool {
 	last := map[int]int{}
 	number := func(row int) float64 {
 		f, _ := decode.Number(e.Texts[c][e.Codes[c][row]])
@@ -328,9 +328,9 @@ func rises(e *model.Readings, keys []int, c int) bool {
 	return true
 }
 
-// ownsNumbers reports a topic level whose values each have their own numbering in the next level: sensor/2 is not
+// hasOwnNumbering reports a topic level whose values each have their own numbering in the next level: sensor/2 is not
 // motor/2.
-func ownsNumbers(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+func hasOwnNumbering(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col := &s.Columns[c]
 	words := col.InTopic && !col.Stats.AreStates() && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID)
 	if !words || vocab.AreProperties(col.Stats.Distinct) {

@@ -55,9 +55,9 @@ func isRoute(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	return redundant && slices.ContainsFunc(traits.InTopic(s, rest), later)
 }
 
-// idOfNumbered returns the column with the address inside numbered fields such as DS18B20-1, or -1. It is a better key
-// than the field name k, because the numbers shift when a probe is added or removed.
-func idOfNumbered(s *model.Stream, e *model.Readings, keys []int, k int) int {
+// numberedFieldAddress returns the column with the address inside numbered fields such as DS18B20-1, or -1. It is a
+// better key than the field name k, because the numbers shift when a probe is added or removed.
+func numberedFieldAddress(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	names := e.Texts[k]
 	stem := func(name string) string { return strings.TrimRight(name, "0123456789_-") }
 	other := func(name string) bool {
