@@ -94,13 +94,13 @@ func isSentWhileActive(s *model.Stream, e *model.Readings, alarm, main int) bool
 // writeAlarmRules writes one rule per alarm, so that none hides another. The rules read the latest values, because a
 // device may report an alarm only once.
 func writeAlarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
-	write := func(list []*model.Column, off bool, comment string) {
+	write := func(list []*model.Column, disabled bool, comment string) {
 		for i, c := range list {
 			if i == 0 {
 				fmt.Fprintf(b, "\n      # %s\n", comment)
 			}
 			on := sql.QuoteName(c.Name)
-			summary := label(s) + " reports " + vocab.Snake(c.Name)
+			summary := deviceLabel(s) + " reports " + vocab.Snake(c.Name)
 
 			switch c.Type {
 			case "STRING":
@@ -122,7 +122,7 @@ func writeAlarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) 
 				on = "if(" + on + ", true, false)"
 			}
 
-			writeRule(s, b, off, "alert: "+traits.AlertName(s, c, "On", taken),
+			writeRule(s, b, disabled, "alert: "+traits.AlertName(s, c, "On", taken),
 				"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)), "expr: "+prose.Quote(on), byClause(s),
 				"annotations: {summary: "+prose.Quote(summary)+"}")
 		}
@@ -134,8 +134,10 @@ func writeAlarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) 
 		"If it is a real alarm, uncomment the rule.")
 }
 
-// isWill reports whether c is the boolean online topic of an MQTT last will.
-func isWill(c model.Column) bool { return c.Type == "BOOLEAN" && c.From == "$" && c.Name == "online" }
+// isLastWill reports whether c is the boolean online topic of an MQTT last will.
+func isLastWill(c model.Column) bool {
+	return c.Type == "BOOLEAN" && c.From == "$" && c.Name == "online"
+}
 
 // writeLastWillRule proposes an offline alert. It is disabled, because a sleeping device is offline too.
 func writeLastWillRule(s *model.Stream, b *strings.Builder, taken map[string]int) {
@@ -143,16 +145,16 @@ func writeLastWillRule(s *model.Stream, b *strings.Builder, taken map[string]int
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		onlineString := c.Type == "STRING" && traits.SaysOnline(c) && payload.Opposites("online", c.Stats.First())
-		if will := isWill(*c) || onlineString; !will || (!first && c.When == nil) {
+		if will := isLastWill(*c) || onlineString; !will || (!first && c.When == nil) {
 			continue
 		}
 
 		// Use coalesce, because the next reading may set the column to NULL.
-		alert, who, away := prose.Camel(vocab.Snake(s.Name))+"Offline", label(s),
+		alert, who, offline := prose.Camel(vocab.Snake(s.Name))+"Offline", deviceLabel(s),
 			"coalesce("+sql.QuoteName(c.Name)+" ILIKE 'offline', false)"
 		first = false
-		if isWill(*c) {
-			away = "NOT online"
+		if isLastWill(*c) {
+			offline = "NOT online"
 		} else if c.When != nil {
 			// The column belongs to one part of the device.
 			alert = traits.AlertName(s, c, "Offline", taken)
@@ -162,7 +164,7 @@ func writeLastWillRule(s *model.Stream, b *strings.Builder, taken map[string]int
 		b.WriteString("\n      # Disabled, because it would also fire for sleeping devices. Uncomment this rule to " +
 			"alert when a device reports itself offline for five minutes.\n")
 		writeRule(s, b, true, "alert: "+alert, "from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
-			"expr: "+prose.Quote(away), byClause(s), "for: 5m",
+			"expr: "+prose.Quote(offline), byClause(s), "for: 5m",
 			"annotations: {summary: "+prose.Quote(who+" is offline")+"}")
 	}
 }
@@ -200,7 +202,7 @@ func writeFaultRules(s *model.Stream, b *strings.Builder, taken map[string]int) 
 	if traits.IsCommand(s) || traits.HasSettings(s) {
 		return
 	}
-	for i, n := 0, 0; i < len(s.Columns) && n < maxInRule; i++ {
+	for i, n := 0, 0; i < len(s.Columns) && n < maxRuleColumns; i++ {
 		c := &s.Columns[i]
 		if !isPrintableLabel(c) || !isMachineState(c) {
 			continue
@@ -219,7 +221,7 @@ func writeFaultRules(s *model.Stream, b *strings.Builder, taken map[string]int) 
 			"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
 			"expr: "+prose.Quote(fmt.Sprintf("coalesce(%s RLIKE '%s' AND %[1]s NOT RLIKE '%[3]s', false)",
 				sql.QuoteName(c.Name), faultWords, clearedWords)), byClause(s),
-			"annotations: {summary: "+prose.Quote(label(s)+": "+vocab.Snake(c.Name)+" is {{ $labels."+c.Name+" }}")+"}")
+			"annotations: {summary: "+prose.Quote(deviceLabel(s)+": "+vocab.Snake(c.Name)+" is {{ $labels."+c.Name+" }}")+"}")
 	}
 }
 

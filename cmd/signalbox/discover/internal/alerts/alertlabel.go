@@ -24,8 +24,8 @@ func isPrintableLabel(c *model.Column) bool {
 	return words && !c.Key && vocab.TemplateName.MatchString(c.Name)
 }
 
-// label returns the template text that names the device of an alert.
-func label(s *model.Stream) string {
+// deviceLabel returns the template text that names the device of an alert.
+func deviceLabel(s *model.Stream) string {
 	var parts []string
 	for _, k := range s.KeyIndexes() {
 		if c := &s.Columns[k]; vocab.TemplateName.MatchString(c.Name) {

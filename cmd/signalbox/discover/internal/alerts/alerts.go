@@ -42,7 +42,7 @@ func WithEnds(s *model.Stream, e *model.Readings) *model.Stream {
 	s = s.Clone()
 	markUnusedProbePort(s, e)
 	markSentWithMain(s, e)
-	markEnds(s, e)
+	markEndingValues(s, e)
 	return s
 }
 
@@ -52,14 +52,14 @@ func WithRestPeriods(all []*model.Stream) []*model.Stream {
 	for i, s := range all {
 		out[i] = s.Clone()
 	}
-	markResting(out)
+	markRestingStreams(out)
 	markOccasional(out)
 	return out
 }
 
-// markEnds marks the values that end with a null or by disappearing. The table of latest values would otherwise show
-// them as current.
-func markEnds(s *model.Stream, e *model.Readings) {
+// markEndingValues marks the values that end with a null or by disappearing. The table of latest values would otherwise
+// show them as current.
+func markEndingValues(s *model.Stream, e *model.Readings) {
 	if len(s.Drafts) != 1 || s.SendsChanges() {
 		return
 	}
@@ -110,8 +110,8 @@ func setValueTimeouts(s *model.Stream, e *model.Readings) {
 
 		pairs, changed := e.Changes(i, keys)
 		c.Periodic = e.Interval(e.RowsByDevice(keys, i)) > 0
-		k := e.Sequence(keys, i)
-		regular := k.Even || k.Regular || c.Periodic
+		seq := e.Sequence(keys, i)
+		regular := seq.Even || seq.Regular || c.Periodic
 		repeats := changed < pairs // a value that is sent only on change never repeats
 		measured := !c.Stats.Integers || vocab.NamesQuantity(c.Name)
 		switch {

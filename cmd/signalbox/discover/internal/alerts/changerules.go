@@ -157,16 +157,16 @@ func isSingletonIndex(c model.Column) bool {
 
 // writeChangeRule writes a rule that fires when any of the columns leaves its constant value.
 func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, alert, comment, summary string) {
-	var when, were, are []string
-	for _, c := range list[:min(len(list), maxInRule)] {
+	var when, oldValues, newValues []string
+	for _, c := range list[:min(len(list), maxRuleColumns)] {
 		name := sql.QuoteName(c.Name)
 		value := c.Stats.First()
 		if vocab.TemplateName.MatchString(c.Name) {
-			are = append(are, c.Name+" = {{ $labels."+c.Name+" }}")
+			newValues = append(newValues, c.Name+" = {{ $labels."+c.Name+" }}")
 		}
 
 		if c.Stats.Count == c.Stats.Nulls {
-			when, were = append(when, name+" IS NOT NULL"), append(were, "no "+c.Name)
+			when, oldValues = append(when, name+" IS NOT NULL"), append(oldValues, "no "+c.Name)
 			continue
 		}
 		badNumber := c.Type != "STRING" && c.Type != "BOOLEAN" && payload.NotNumber(value)
@@ -174,7 +174,7 @@ func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, 
 			continue
 		}
 
-		were = append(were, c.Name+" = "+value)
+		oldValues = append(oldValues, c.Name+" = "+value)
 		if c.Type == "STRING" {
 			value = "'" + value + "'"
 		}
@@ -207,13 +207,13 @@ func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, 
 		keep = ""
 	}
 
-	if are != nil {
-		summary += ": " + strings.Join(are, ", ")
+	if newValues != nil {
+		summary += ": " + strings.Join(newValues, ", ")
 	}
 	fmt.Fprintf(b, "\n      # %s\n", comment)
 	writeRule(s, b, false, "alert: "+prose.Camel(vocab.Snake(s.Name))+alert, "from: "+prose.QuoteIf(sql.QuoteName(from)),
 		"expr: "+prose.Quote(expr), byClause(s), keep,
 		"annotations: {summary: "+
 			prose.Quote(fmt.Sprintf("%s: %s (during discovery: %s)",
-				label(s), summary, prose.Clean(strings.Join(were, ", "), 200)))+"}")
+				deviceLabel(s), summary, prose.Clean(strings.Join(oldValues, ", "), 200)))+"}")
 }

@@ -8,8 +8,8 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 )
 
-// onlyCounts reports whether a stream has no measurement that needs a quicker alert, such as a temperature.
-func onlyCounts(s *model.Stream) bool {
+// hasOnlyCounts reports whether a stream has no measurement that needs a quicker alert, such as a temperature.
+func hasOnlyCounts(s *model.Stream) bool {
 	return !slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool {
 		return !c.Stats.Integers || traits.IsTemperature(s, c)
 	})

@@ -31,7 +31,7 @@ func sendsEvents(s *model.Stream, e *model.Readings) bool {
 		return false
 	}
 	// Check counters before the gaps, because among many doors some have even gaps by chance.
-	if traits.PassengerCounts(s) != nil && onlyCounts(s) {
+	if traits.PassengerCounts(s) != nil && hasOnlyCounts(s) {
 		return true
 	}
 
@@ -136,7 +136,7 @@ func measuringCondition(s *model.Stream, e *model.Readings) string {
 		}
 	}
 
-	if len(when) == 0 || len(when) > maxInRule || s.EventDriven {
+	if len(when) == 0 || len(when) > maxRuleColumns || s.EventDriven {
 		return ""
 	}
 

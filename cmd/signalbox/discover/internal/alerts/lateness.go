@@ -50,7 +50,7 @@ func Lateness(s *model.Stream, e *model.Readings, received []time.Time) (most ti
 
 	var old []time.Duration
 	for _, age := range ages {
-		if age.Microseconds() > engine.DefaultMaxAlertAge && age < night {
+		if age.Microseconds() > engine.DefaultMaxAlertAge && age < nightSilence {
 			old = append(old, age)
 		}
 	}

@@ -16,7 +16,7 @@ func markWatched(s *model.Stream, e *model.Readings) {
 	by := e.GroupBy(s.KeyIndexes())
 	covered := map[int]bool{}
 	main := s.MainValue()
-	for range maxKinds {
+	for range maxDeviceKinds {
 		rest := model.Stream{Drafts: s.Drafts}
 		places := []int{}
 		for i, c := range s.Columns {
@@ -95,8 +95,8 @@ func mayBeMainValue(s *model.Stream, c *model.Column, changes bool) bool {
 	return changes || vocab.NamesQuantity(c.Name)
 }
 
-// maxKinds is the number of kinds of devices in one stream that get a main value.
-const maxKinds = 12
+// maxDeviceKinds is the number of kinds of devices in one stream that get a main value.
+const maxDeviceKinds = 12
 
 // maxMainCandidates returns how many measurements a message may have for all to be watched. It is lower for machines,
 // which omit values while idle.

@@ -42,7 +42,7 @@ func drivingCondition(s *model.Stream, e *model.Readings) string {
 	for _, rows := range e.RowsByDevice(s.KeyIndexes(), i) {
 		off := 0
 		for _, row := range rows {
-			if said := model.PlainValue(e.Texts[i][e.Codes[i][row]]); said != "false" && said != "0" {
+			if value := model.PlainValue(e.Texts[i][e.Codes[i][row]]); value != "false" && value != "0" {
 				off = 0
 			} else if off++; off == enough {
 				return ""
@@ -73,14 +73,14 @@ func isCooled(s *model.Stream) bool {
 		chilled := c.Stats.Min < chilledCelsius || (vocab.LastPart(c.Name) == "f" && c.Stats.Min < chilledFahrenheit)
 		frozen := c.Stats.Max < frozenCelsius && traits.MayBeProbe(s, c)
 		cold := (traits.IsTemperature(s, c) && chilled) || frozen
-		coldInside := cold && !vocab.MachineTerm.MatchString(c.Name) && !outdoors.MatchString(c.Name)
+		coldInside := cold && !vocab.MachineTerm.MatchString(c.Name) && !outdoorField.MatchString(c.Name)
 		return coldInside || cargoField.MatchString(c.Name)
 	})
 }
 
 var (
-	outdoors   = vocab.Compile(`out($|[^l])|ambient|exterior`)
-	cargoField = vocab.Compile(`reefer|cargo_temp|(supply|return)_air`)
+	outdoorField = vocab.Compile(`out($|[^l])|ambient|exterior`)
+	cargoField   = vocab.Compile(`reefer|cargo_temp|(supply|return)_air`)
 )
 
 // findFlag returns the index of a matching boolean or 0/1 column, or -1, and the SQL condition that it is not off.
@@ -110,7 +110,8 @@ func writeDrivingSilenceRule(s *model.Stream, b *strings.Builder, after time.Dur
 		"expr: "+prose.Quote(fmt.Sprintf("%s AND now() - time > INTERVAL %d MINUTES",
 			s.DrivingSQL, int((first+s.Late).Round(time.Minute).Minutes()))), byClause(s),
 		"for: "+prose.ShortDuration(after-first),
-		"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: no reading for %s", label(s), prose.Duration(after)))+"}")
+		"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: no reading for %s", deviceLabel(s),
+			prose.Duration(after)))+"}")
 }
 
 // withoutClasses returns a copy of the stream without the keys that are not devices, for the silence alert. A class
@@ -124,8 +125,8 @@ func withoutClasses(s *model.Stream) *model.Stream {
 	return &out
 }
 
-// night is how long an inverter may sleep. It allows for snow on the panels and for northern winters.
-const night = 24 * time.Hour
+// nightSilence is how long an inverter may sleep. It allows for snow on the panels and for northern winters.
+const nightSilence = 24 * time.Hour
 
 // Under a solar topic, generic power fields also indicate an inverter.
 var (
@@ -154,7 +155,7 @@ func writeUnreachableRule(s *model.Stream, b *strings.Builder) {
 			"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)), "expr: "+prose.Quote("NOT "+on), byClause(s),
 			"for: "+prose.ShortDuration(Silence(s)),
 			"annotations: {summary: "+
-				prose.Quote(fmt.Sprintf("%s: not reached for %s", label(s), prose.Duration(Silence(s))))+"}")
+				prose.Quote(fmt.Sprintf("%s: not reached for %s", deviceLabel(s), prose.Duration(Silence(s))))+"}")
 	}
 }
 
@@ -166,9 +167,9 @@ func hasColumn(s *model.Stream, name vocab.Pattern) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool { return name.MatchString(c.Name) })
 }
 
-// markResting marks the streams that may rest: messages sent only during a job, engine data of vehicles that report
-// parking, and event-driven or on-board counters with their parent streams.
-func markResting(all []*model.Stream) {
+// markRestingStreams marks the streams that may rest: messages sent only during a job, engine data of vehicles that
+// report parking, and event-driven or on-board counters with their parent streams.
+func markRestingStreams(all []*model.Stream) {
 	for _, s := range all {
 		parks := func(o *model.Stream) bool { return o.DrivingSQL != "" && hasDevicesOf(o, s) }
 		engineData := s.DrivingSQL == "" && hasColumn(s, vocab.DrivingTerm) && slices.ContainsFunc(all, parks)
@@ -184,7 +185,7 @@ func markResting(all []*model.Stream) {
 			if o == s || slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 				return slices.Contains(o.Drafts, t.Parent)
 			}) {
-				o.Rests = onlyCounts(o)
+				o.Rests = hasOnlyCounts(o)
 			}
 		}
 	}

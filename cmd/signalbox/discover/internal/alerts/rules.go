@@ -61,17 +61,17 @@ func byClause(s *model.Stream) string {
 	return "by: [" + prose.Join(keys, func(k string) string { return prose.QuoteIf(sql.QuoteName(k)) }) + "]"
 }
 
-// maxInRule is the largest number of columns that one rule tests.
-const maxInRule = 12
+// maxRuleColumns is the largest number of columns that one rule tests.
+const maxRuleColumns = 12
 
 // writeRule writes a rule. A disabled rule takes one line, so that removing one # enables it.
-func writeRule(s *model.Stream, b *strings.Builder, off bool, lines ...string) {
+func writeRule(s *model.Stream, b *strings.Builder, disabled bool, lines ...string) {
 	if s.Late > 0 {
 		lines = slices.Insert(lines, 2,
 			fmt.Sprintf(`time: "least(now(), time + INTERVAL %d MINUTES)"`, int(s.CountsFor().Minutes())))
 	}
 	lines = slices.DeleteFunc(lines, func(l string) bool { return l == "" })
-	if off {
+	if disabled {
 		b.WriteString("      #- {" + strings.Join(lines, ", ") + "}\n")
 		return
 	}
@@ -108,7 +108,8 @@ func writeAddedMissingRules(s *model.Stream, b *strings.Builder, taken map[strin
 		writeRule(s, b, false, "alert: "+traits.AlertName(s, c, "Gone", taken), "from: "+prose.Quote(readingsWith(s, c)),
 			byClause(s), "absent_for: "+prose.ShortDuration(after),
 			"annotations: {summary: "+
-				prose.Quote(fmt.Sprintf("%s: no %s for %s", label(s), vocab.Snake(c.Name), prose.Duration(after)))+"}")
+				prose.Quote(fmt.Sprintf("%s: no %s for %s", deviceLabel(s), vocab.Snake(c.Name),
+					prose.Duration(after)))+"}")
 	}
 }
 
@@ -180,7 +181,7 @@ func writeMissingRule(s *model.Stream, b *strings.Builder, c *model.Column, aler
 	expr := fmt.Sprintf("time - %s > INTERVAL %d MINUTES", sql.QuoteName(c.Name+traits.OwnTime), int(after.Minutes()))
 	if _, on := findFlag(s, vocab.RunningFlag); on != "" && (moves || vocab.MachineTerm.MatchString(c.Name)) {
 		expr += " AND " + on
-	} else if at := slices.IndexFunc(s.Columns, isWorking); at >= 0 && pausesWhileIdle(s, c, &s.Columns[at]) {
+	} else if at := slices.IndexFunc(s.Columns, showsRunning); at >= 0 && pausesWhileIdle(s, c, &s.Columns[at]) {
 		expr += fmt.Sprintf(" AND coalesce(%s NOT RLIKE %s, true)", sql.QuoteName(s.Columns[at].Name), stoppedStatesSQL)
 	}
 
@@ -200,7 +201,7 @@ func writeMissingRule(s *model.Stream, b *strings.Builder, c *model.Column, aler
 		"expr: "+prose.Quote(expr), byClause(s), wait,
 		"annotations: {summary: "+
 			prose.Quote(fmt.Sprintf("%s: no value for %s in %s, although the device sends other data",
-				label(s), vocab.Snake(traits.QuantityName(s, c)), prose.Duration(after)))+"}")
+				deviceLabel(s), vocab.Snake(traits.QuantityName(s, c)), prose.Duration(after)))+"}")
 }
 
 const stoppedStatesSQL = `'(?i)^(stand.?by|idle|off|stop(ped)?|available|finish(ed)?|done|completed?)$'`
@@ -213,8 +214,8 @@ var (
 	programState = vocab.Compile(`(?i)` + programSteps)
 )
 
-// isWorking reports whether c is a state column that has shown its machine running.
-func isWorking(c model.Column) bool {
+// showsRunning reports whether c is a state column that has shown its machine running.
+func showsRunning(c model.Column) bool {
 	state := c.Type == "STRING" && !c.Key && vocab.MachineState.MatchString(c.Name)
 	return state && slices.ContainsFunc(c.Stats.Distinct, runningState.MatchString)
 }
@@ -261,7 +262,8 @@ func writeLimitRule(s *model.Stream, b *strings.Builder, c *model.Column, taken 
 			vocab.Snake(c.Name))
 		writeRule(s, b, true, "alert: "+traits.AlertName(s, c, "Low", taken), "from: "+prose.QuoteIf(from),
 			"expr: "+prose.Quote(value+" < 20"), byClause(s), "for: 10m",
-			"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: %s is low", label(s), vocab.Snake(c.Name)))+"}")
+			"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: %s is low", deviceLabel(s),
+				vocab.Snake(c.Name)))+"}")
 		return
 	}
 
@@ -277,7 +279,7 @@ func writeLimitRule(s *model.Stream, b *strings.Builder, c *model.Column, taken 
 		"expr: "+prose.Quote(value+" > "+prose.Number(high)), "value: "+prose.QuoteIf(value), byClause(s), "for: 10m",
 		"annotations: {summary: "+
 			prose.Quote(strings.TrimSpace(fmt.Sprintf("%s: %s is {{ $value }} %s",
-				label(s), vocab.Snake(c.Name), prose.Clean(c.DisplayUnit, 20))))+"}")
+				deviceLabel(s), vocab.Snake(c.Name), prose.Clean(c.DisplayUnit, 20))))+"}")
 }
 
 func clockTimeout(c model.ValueClock) time.Duration {
@@ -294,7 +296,8 @@ func timeoutForAge(oldest time.Duration) time.Duration { return max(2*time.Hour,
 func writeOfflineRule(s *model.Stream, b *strings.Builder) {
 	b.WriteString("\n      # Fires when a Sparkplug node or device has shut down or lost its connection.\n")
 	writeRule(s, b, false, "alert: "+prose.Camel(vocab.Snake(s.Name))+"Offline", "from: "+prose.QuoteIf(s.Name),
-		"expr: "+prose.Quote("NOT online"), byClause(s), "annotations: {summary: "+prose.Quote(label(s)+" is offline")+"}")
+		"expr: "+prose.Quote("NOT online"), byClause(s),
+		"annotations: {summary: "+prose.Quote(deviceLabel(s)+" is offline")+"}")
 }
 
 // writeNullMetricRules writes the alerts for metrics that a device reports as having no value.
@@ -308,6 +311,7 @@ func writeNullMetricRules(s *model.Stream, b *strings.Builder, taken map[string]
 		writeRule(s, b, false, "alert: "+traits.AlertName(s, c, "Gone", taken),
 			"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
 			"expr: "+prose.Quote(sql.QuoteName(c.Name+model.GoneColumn)), byClause(s), "for: 1m",
-			"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: %s has no value", label(s), vocab.Snake(c.Name)))+"}")
+			"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: %s has no value", deviceLabel(s),
+				vocab.Snake(c.Name)))+"}")
 	}
 }

@@ -36,7 +36,7 @@ func SilenceAndWhy(s *model.Stream) (time.Duration, string) {
 		return LongSilence, "These devices seem to send only on change. If they also send heartbeats, shorten the " +
 			"timeout."
 	case s.Sleeps:
-		return max(night, after), "An inverter may sleep at night. If yours does not, shorten the timeout."
+		return max(nightSilence, after), "An inverter may sleep at night. If yours does not, shorten the timeout."
 	case hasInterval(s) && s.Irregular:
 		return max(after, min(timeoutFor(4*s.LongestGap), OverAnHour)), UnknownInterval
 	case hasInterval(s):
@@ -243,16 +243,16 @@ func isCoveredBy(s *model.Stream, o *model.Stream) bool {
 // writeSilenceRules writes the alerts for devices that stop sending.
 func writeSilenceRules(s *model.Stream, b *strings.Builder) {
 	after, why := SilenceAndWhy(s)
-	excuse := SilenceExcuse(s)
+	disabledReason := SilenceExcuse(s)
 	who := "no reading arrives in stream " + prose.Name(vocab.Snake(s.Name))
 	if len(s.Keys()) > 0 {
 		who = "a device of stream " + prose.Name(vocab.Snake(s.Name)) + " sends nothing"
 	}
-	if excuse == "" {
+	if disabledReason == "" {
 		who = "Fires when " + who
 	} else {
 		who, why = "Disabled. Uncomment this rule to alert when "+who, "Reason for disabling "+
-			"it: "+strings.ToLower(excuse[:1])+excuse[1:]+"."
+			"it: "+strings.ToLower(disabledReason[:1])+disabledReason[1:]+"."
 	}
 
 	write := func(alert, where, why string, after time.Duration) {
@@ -261,14 +261,16 @@ func writeSilenceRules(s *model.Stream, b *strings.Builder) {
 			from = fmt.Sprintf("(SELECT * FROM %s WHERE %s)", from, where)
 		}
 		fmt.Fprintf(b, "\n      # %s for %s. %s\n", who, prose.Duration(after), why)
-		writeRule(s, b, excuse != "", "alert: "+prose.Camel(vocab.Snake(s.Name))+alert, "from: "+prose.QuoteIf(from),
+		writeRule(s, b, disabledReason != "", "alert: "+prose.Camel(vocab.Snake(s.Name))+alert,
+			"from: "+prose.QuoteIf(from),
 			byClause(s), "absent_for: "+prose.ShortDuration(after),
-			"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: no reading for %s", label(s), prose.Duration(after)))+
+			"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: no reading for %s", deviceLabel(s),
+				prose.Duration(after)))+
 				"}")
 	}
 
 	switch {
-	case s.DrivingSQL != "" && excuse == "" && after < ParkedFor:
+	case s.DrivingSQL != "" && disabledReason == "" && after < ParkedFor:
 		writeDrivingSilenceRule(s, b, after)
 		write("LongSilent", deviceFilter(s), "This longer timeout covers parked vehicles.", ParkedFor)
 	case s.MeasuringSQL == "" || after >= LongSilence:
@@ -286,7 +288,7 @@ func deviceFilter(s *model.Stream) string {
 	d := s.Drafts[0].Profile
 	switch {
 	// A device that sends only its last will here has its readings in another stream.
-	case s.MeasuringSQL != "" && slices.ContainsFunc(s.Columns, isWill):
+	case s.MeasuringSQL != "" && slices.ContainsFunc(s.Columns, isLastWill):
 		return "online IS NULL"
 	case len(keys) == 1 && s.Columns[s.KeyIndexes()[0]].InTopic && slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return model.TopicFilter(t.Levels) == "+/status"

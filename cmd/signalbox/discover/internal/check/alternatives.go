@@ -34,7 +34,7 @@ func GuessedKeys(s *model.Stream, e *model.Readings) (out []model.Guess) {
 	keys := s.KeyIndexes()
 	order := slices.Clone(keys)
 	slices.Reverse(order) // most specific first, because a site adds nothing to its devices
-	slices.SortStableFunc(order, func(x, y int) int { return confidence(s, e, y) - confidence(s, e, x) })
+	slices.SortStableFunc(order, func(x, y int) int { return keyConfidence(s, e, y) - keyConfidence(s, e, x) })
 
 	for n, i := range order {
 		if c := &s.Columns[i]; isUncertainKey(s, e, keys, order[:n+1]) {
@@ -54,7 +54,7 @@ func GuessedKeys(s *model.Stream, e *model.Readings) (out []model.Guess) {
 			out = append(out,
 				model.Guess{Stream: s.Name, Names: c.Stats.Distinct, Key: append(s.Keys(), c.Name),
 					Made:   fmt.Sprintf("column `%s` is not used to identify devices", c.Name),
-					Unless: valuesOf(c.Name, c.Stats.Distinct) + " are separate devices or sensors"})
+					Unless: describeValues(c.Name, c.Stats.Distinct) + " are separate devices or sensors"})
 		}
 	}
 
@@ -70,7 +70,7 @@ func isUncertainKey(s *model.Stream, e *model.Readings, keys, ranked []int) bool
 		return false
 	}
 
-	confident := confidence(s, e, i) > keyIsGuess
+	confident := keyConfidence(s, e, i) > keyIsGuess
 	isPrimary := func() bool { return !e.Varies(before) && (c.InTopic || !e.Shared(rest, i)) }
 	if confident && (c.KeyFixed || isPrimary()) {
 		return false
@@ -147,22 +147,22 @@ func isKeyCandidate(s *model.Stream, e *model.Readings, keys []int, i int) bool 
 		return e.Sequence(keys, i).Changes > 0 && (c.Stats.Repeats || e.Sequence(keys, i).Together)
 	}
 
-	k := e.Sequence(keys, i)
-	if !k.Together {
+	seq := e.Sequence(keys, i)
+	if !seq.Together {
 		return false
 	}
-	return (traits.Identifies(c) && k.Returns == 0) || rotatesNames(c, k)
+	return (traits.Identifies(c) && seq.Returns == 0) || rotatesNames(c, seq)
 }
 
 // rotates reports whether a value changes with every reading, in a fixed order.
-func rotates(k model.Sequence) bool { return k.InTurn && k.Changes == k.Pairs }
+func rotates(seq model.Sequence) bool { return seq.InTurn && seq.Changes == seq.Pairs }
 
-func rotatesNames(c *model.Column, k model.Sequence) bool {
-	return rotates(k) && !c.Stats.AreStates()
+func rotatesNames(c *model.Column, seq model.Sequence) bool {
+	return rotates(seq) && !c.Stats.AreStates()
 }
 
-// confidence rates the evidence for key column i.
-func confidence(s *model.Stream, e *model.Readings, i int) int {
+// keyConfidence rates the evidence for key column i.
+func keyConfidence(s *model.Stream, e *model.Readings, i int) int {
 	c := &s.Columns[i]
 	names := c.Stats.Distinct
 	if perTopic := c.InTopic && c.Names == nil && len(s.Drafts) > 1; perTopic && len(e.Texts[i]) > 1 {
@@ -258,9 +258,9 @@ func valuesDifferByKey(s *model.Stream, e *model.Readings, i int) bool {
 
 // hasSuccessiveValues reports whether, within the other keys, each value of column i lasts a while and never returns.
 func hasSuccessiveValues(s *model.Stream, e *model.Readings, i int) bool {
-	k := e.Sequence(traits.Without(s.KeyIndexes(), i), i)
-	holdsThenChanges := k.Changes > 0 && k.Stays > 0
-	return holdsThenChanges && k.Returns == 0 && !k.Together
+	seq := e.Sequence(traits.Without(s.KeyIndexes(), i), i)
+	holdsThenChanges := seq.Changes > 0 && seq.Stays > 0
+	return holdsThenChanges && seq.Returns == 0 && !seq.Together
 }
 
 // rowPerNameGuess builds the guess that the names in c are devices. A shorter key merges their values into one column,
@@ -270,7 +270,7 @@ func rowPerNameGuess(s *model.Stream, c *model.Column, names []string, sideBySid
 	g := model.Guess{Stream: s.Name, Made: fmt.Sprintf("each value of column `%s` is treated as a separate device",
 		c.Name),
 		Names:  names,
-		Unless: valuesOf(c.Name, names) + " are not devices, but states or message types"}
+		Unless: describeValues(c.Name, names) + " are not devices, but states or message types"}
 	g.Key = slices.DeleteFunc(s.Keys(), func(name string) bool { return name == c.Name })
 
 	t, at := s.Drafts[0], s.LevelOf(c)
@@ -293,10 +293,10 @@ func rowPerNameGuess(s *model.Stream, c *model.Column, names []string, sideBySid
 		levels := slices.Clone(t.Levels[:at+1])
 		levels[at].Name = model.AnyLevel
 		g.Devices = model.Devices(model.TopicPattern(levels))
-		g.Unless = inTopic(names, "a measurement or message type", "measurements or message types")
+		g.Unless = describeTopicNames(names, "a measurement or message type", "measurements or message types")
 	case pivot != nil && (topicLevel || suitsPivot):
 		g.Pivot = pivot
-		g.Unless = valuesOf(c.Name, names) + " are measurements or parts of one device"
+		g.Unless = describeValues(c.Name, names) + " are measurements or parts of one device"
 	}
 	return g
 }
@@ -304,16 +304,16 @@ func rowPerNameGuess(s *model.Stream, c *model.Column, names []string, sideBySid
 // maxGuessNames is the number of names that the condition of a guess shows.
 const maxGuessNames = 3
 
-// inTopic returns a phrase saying what the names at a topic level are. It uses one for a single name, and several for
-// more.
-func inTopic(names []string, one, several string) string {
+// describeTopicNames returns a phrase saying what the names at a topic level are. It uses one for a single name, and
+// several for more.
+func describeTopicNames(names []string, one, several string) string {
 	if len(names) == 1 {
 		return prose.Name(names[0]) + " in the topic is " + one
 	}
 	return prose.FirstNames(names, maxGuessNames) + " in the topics are " + several
 }
 
-func valuesOf(column string, names []string) string {
+func describeValues(column string, names []string) string {
 	return fmt.Sprintf("the values of `%s` (%s)", column, prose.FirstNames(names, maxGuessNames))
 }
 
@@ -338,8 +338,8 @@ func pivotColumns(s *model.Stream, c *model.Column, names int) (columns []string
 // hasConcurrentValues reports whether the names in key column i report at the same time.
 func hasConcurrentValues(s *model.Stream, e *model.Readings, i int) bool {
 	rest := traits.Without(s.KeyIndexes(), i)
-	k := e.Sequence(rest, i)
-	return e.SideBySide(k, rest, i) || (k.Returns > 0 && k.Quick > 0)
+	seq := e.Sequence(rest, i)
+	return e.SideBySide(seq, rest, i) || (seq.Returns > 0 && seq.Quick > 0)
 }
 
 // topicBranch is a draft and one level of its topic.
@@ -369,10 +369,10 @@ func (b topicBranch) resembles(o topicBranch) bool {
 
 // GuessedLevels lists similar sibling topics that were not treated as devices. Names below several devices are parts,
 // and are skipped.
-func GuessedLevels(tables []*model.Draft) (out []model.Guess) {
+func GuessedLevels(drafts []*model.Draft) (out []model.Guess) {
 	var places []string
 	beside := map[string][]topicBranch{}
-	for _, t := range tables {
+	for _, t := range drafts {
 		known := t.Name != "" || t.Product != "" || t.Profile != nil
 
 		for at, l := range t.Levels {
@@ -427,7 +427,7 @@ func siblingLevelGuess(list []topicBranch) (g model.Guess, ok bool) {
 
 	g = model.Guess{Stream: first.Stream, Made: "the topics are assumed to name measurements, not devices",
 		Names:   names,
-		Unless:  inTopic(names, "a device", "devices"),
+		Unless:  describeTopicNames(names, "a device", "devices"),
 		Devices: model.Devices(model.TopicPattern(levels))}
 	if len(found) == 1 || found[1].Stream != first.Stream {
 		g.Made = "the topic is assumed to name a kind of data, not a device"

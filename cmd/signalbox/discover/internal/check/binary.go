@@ -61,7 +61,7 @@ func hexStrings(s *model.Stream, e *model.Readings) []model.Finding {
 	return oneFinding("stream `%s`: the values of %s look like hexadecimal, and are stored as strings. If they are "+
 		"IDs, no action is needed. To read the first two bytes as a number, use %s, replacing NAME with a name for "+
 		"the new column", s.Name, prose.Labelled("column", list),
-		s.FixFor("NAME", "from", "hex("+firstListed(list)+", 0, uint16)"))
+		s.FixFor("NAME", "from", "hex("+firstColumnName(list)+", 0, uint16)"))
 }
 
 // undecodedBytes reports binary data from which no column reads a measurement.
@@ -92,8 +92,8 @@ func undecodedBytes(s *model.Stream, _ *model.Readings) []model.Finding {
 		prose.Labelled("column", list), s.FixFor("NAME", "from", from))
 }
 
-// firstListed returns the column name of the first "name (example)" entry.
-func firstListed(list []string) string { return strings.Trim(strings.Fields(list[0])[0], "`") }
+// firstColumnName returns the column name of the first "name (example)" entry.
+func firstColumnName(list []string) string { return strings.Trim(strings.Fields(list[0])[0], "`") }
 
 // splitFloats reports adjacent registers that form one float32, as Modbus meters send it. The high word is nearly
 // constant and has a plausible exponent; the low word takes any value.
@@ -118,7 +118,7 @@ func splitFloats(s *model.Stream, _ *model.Readings) []model.Finding {
 	}
 
 	var list []string
-	var answer fmt.Stringer
+	var fix fmt.Stringer
 	for i := 0; i+1 < len(s.Columns); i++ {
 		high := &s.Columns[i]
 		low := &s.Columns[i+1]
@@ -135,8 +135,8 @@ func splitFloats(s *model.Stream, _ *model.Readings) []model.Finding {
 			}
 		}
 
-		if answer == nil {
-			answer = s.FixFor("NAME", "from", fmt.Sprintf("registers(%s, %s, float32)", high.Name, low.Name))
+		if fix == nil {
+			fix = s.FixFor("NAME", "from", fmt.Sprintf("registers(%s, %s, float32)", high.Name, low.Name))
 		}
 		list = append(list, fmt.Sprintf("`%s` and `%s` would give about %.3g", high.Name, low.Name,
 			value(high.Stats.Max)))
@@ -147,7 +147,7 @@ func splitFloats(s *model.Stream, _ *model.Readings) []model.Finding {
 	}
 	return oneFinding("stream `%s`: two 16-bit registers that are stored separately may be the halves of a 32-bit "+
 		"float: %s. If that is plausible, combine them with %s, replacing NAME with a name for the new column",
-		s.Name, prose.Clean(strings.Join(list, "; "), prose.MaxListLength), answer)
+		s.Name, prose.Clean(strings.Join(list, "; "), prose.MaxListLength), fix)
 }
 
 // registerStem strips the number or the high/low suffix from a register name.

@@ -45,36 +45,36 @@ type detector func(*Input) ([]model.Finding, error)
 // All lists the checks, the most severe first. docs/discover-reference.md is generated from it.
 var All = []Check{
 	{model.ValueLost, "A value in the messages reaches no column, or a reading is rejected.",
-		[]detector{every(emptyColumns, duplicateFields, falseHeader, typeConflict)}},
+		[]detector{fromReadings(emptyColumns, duplicateFields, falseHeader, typeConflict)}},
 	{model.DevicesShareRow, "Readings in one row contradict each other, so the key probably lacks a column.",
-		[]detector{sharedRow, every(rareMessageType)}},
+		[]detector{devicesSharingRow, fromReadings(rareMessageType)}},
 	{model.KeyUnproven, "A key column may be a state or a message ID, so one device would get several rows.",
 		[]detector{unprovenKey}},
 	{model.TimeField, "The event time may come from the wrong field, or cannot be parsed.",
 		[]detector{unusedTime}},
 	{model.TimeZone, "A timestamp has no zone, or its day and month are ambiguous.", nil},
 	{model.TimeStalled, "Timestamps are old or do not advance, so the latest value is unknown.",
-		[]detector{every(stalledTime, retainedOnly), devicesWithoutRows}},
+		[]detector{fromReadings(stalledTime, retainedOnly), devicesWithoutRows}},
 	{model.UndecodedBytes, "Measurements seem to be inside binary data, or its format was guessed.",
-		[]detector{every(undecodedBytes, splitFloats, hexStrings)}},
+		[]detector{fromReadings(undecodedBytes, splitFloats, hexStrings)}},
 	{model.NumbersInText, "Numbers remain inside a string, or were extracted by a guessed pattern.",
-		[]detector{every(numbersInStrings, splitStrings)}},
+		[]detector{fromReadings(numbersInStrings, splitStrings)}},
 	{model.NumberFormat, "A decimal separator or leading zeros can be read in two ways.",
-		[]detector{every(paddedStrings, paddedDecimals)}},
+		[]detector{fromReadings(paddedStrings, paddedDecimals)}},
 	{model.ScaleUnknown, "A scale or sign was guessed, or numbers are implausible without one.",
-		[]detector{every(guessedScales, unappliedScales, guessedSigns, unappliedSigns)}},
+		[]detector{fromReadings(guessedScales, unappliedScales, guessedSigns, unappliedSigns)}},
 	{model.MixedUnits, "One column receives values in different units.",
-		[]detector{every(magnitudeJumps, deviceScaleMismatch, unconvertedUnits, mixedUnitStrings)}},
+		[]detector{fromReadings(magnitudeJumps, deviceScaleMismatch, unconvertedUnits, mixedUnitStrings)}},
 	{model.NoValueMarker, "A sentinel such as -127, or a quality flag, seems to mark a missing value.",
-		[]detector{every(reportSentinels), invalidatedValues}},
+		[]detector{fromReadings(reportSentinels), invalidatedValues}},
 	{model.DevicesInColumns, "Several columns look like one measurement of different devices.",
-		[]detector{every(addressedColumns, deviceLikeColumns, splitMeasurement)}},
+		[]detector{fromReadings(addressedColumns, deviceLikeColumns, splitMeasurement)}},
 	{model.StaleValue, "A field is sometimes null or absent, so its row may keep an outdated value.",
-		[]detector{every(staleAfterNull, omittedZeros)}},
+		[]detector{fromReadings(staleAfterNull, omittedZeros)}},
 	{model.UnnamedColumns, "The messages do not say what a value measures, or its name was guessed.",
-		[]detector{every(unnamedValues)}},
+		[]detector{fromReadings(unnamedValues)}},
 	{model.AlertCoverage, "An alert is disabled, will fire at once, or does not cover every value.",
-		[]detector{every(raisedAlarms, lateReadings, unaveragedColumns), neverMeasured}},
+		[]detector{fromReadings(raisedAlarms, lateReadings, unaveragedColumns), devicesWithoutMainValue}},
 }
 
 // Run runs all checks on one stream.
@@ -103,8 +103,8 @@ func BySeverity(x, y model.Finding) int {
 	return index(x) - index(y)
 }
 
-// every combines detectors that need only the stream and its readings.
-func every(list ...func(*model.Stream, *model.Readings) []model.Finding) detector {
+// fromReadings combines detectors that need only the stream and its readings.
+func fromReadings(list ...func(*model.Stream, *model.Readings) []model.Finding) detector {
 	return func(in *Input) (out []model.Finding, _ error) {
 		for _, detect := range list {
 			out = append(out, detect(in.Stream, in.Readings)...)
@@ -132,7 +132,7 @@ func typeConflict(s *model.Stream, _ *model.Readings) []model.Finding {
 	return oneFinding("%v", s.Conflict)
 }
 
-func sharedRow(in *Input) ([]model.Finding, error) {
+func devicesSharingRow(in *Input) ([]model.Finding, error) {
 	s := in.Stream
 	e := in.Readings
 	key := s.KeyIndexes()
@@ -234,14 +234,14 @@ func staleAfterNull(s *model.Stream, _ *model.Readings) []model.Finding {
 // invalidatedValues reports values that a quality field currently excludes, since that field may mean something else.
 func invalidatedValues(in *Input) (out []model.Finding, err error) {
 	s := in.Stream
-	under := map[string][]model.Column{}
+	byCondition := map[string][]model.Column{}
 	for _, c := range slices.Concat(s.Measurements(), traits.Positions(s)) {
 		if condition := traits.QualityCondition(s, c); condition != "" && c.When == nil {
-			under[condition] = append(under[condition], *c)
+			byCondition[condition] = append(byCondition[condition], *c)
 		}
 	}
 
-	for _, condition := range slices.Sorted(maps.Keys(under)) {
+	for _, condition := range slices.Sorted(maps.Keys(byCondition)) {
 		rows, err := in.Engine.Query(fmt.Sprintf("SELECT 1 FROM %s WHERE NOT %s",
 			sql.QuoteName(s.Name+model.NowTable), condition))
 		if err != nil {
@@ -252,7 +252,7 @@ func invalidatedValues(in *Input) (out []model.Finding, err error) {
 				model.Findingf("stream `%s`: for %s, a status field in the latest message marks the reading as "+
 					"invalid, so the tables and alerts ignore %s there. If these values are usable, delete this "+
 					"condition from pipeline.sql and rules.yaml: %s", s.Name, prose.Count(rows.Len, "device"),
-					traits.ColumnList(under[condition]),
+					traits.ColumnList(byCondition[condition]),
 					condition))
 		}
 	}
@@ -272,12 +272,12 @@ func GuessedOnly(streams []*model.Stream) (out []model.Guess) {
 			// The first level is usually the product or site. As a device it would match all topics.
 			eligible := i > 0 || (alone && strings.ContainsAny(l.Text, "-_"))
 			if isName := vocab.IsID(l.Text) || l.IsGivenName(); isName && !l.UserSet && eligible {
-				said := append(slices.Clone(levels[:i]), model.Level{Variable: true, Name: "device"})
+				pattern := append(slices.Clone(levels[:i]), model.Level{Variable: true, Name: "device"})
 				out = append(out,
 					model.Guess{Stream: s.Name, Made: "the mapping reads the topics of one device only",
 						Names:   []string{l.Text},
 						Unless:  prose.Name(l.Text) + " in the topic is a device name and you will add more devices",
-						Devices: model.Devices(model.TopicPattern(said))})
+						Devices: model.Devices(model.TopicPattern(pattern))})
 				break
 			}
 		}
@@ -314,8 +314,8 @@ func lateReadings(s *model.Stream, _ *model.Readings) []model.Finding {
 		prose.Duration(s.CountsFor()))
 }
 
-// neverMeasured reports devices that will get an alert for a value they have never sent.
-func neverMeasured(in *Input) (out []model.Finding, err error) {
+// devicesWithoutMainValue reports devices that will get an alert for a value they have never sent.
+func devicesWithoutMainValue(in *Input) (out []model.Finding, err error) {
 	s := in.Stream
 	main := s.MainValue()
 	keys := s.Keys()
@@ -396,15 +396,15 @@ func reportSentinels(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		unwrapped := c.Stats.Max < minWrappedNegative || c.Stats.Max > math.MaxUint16
 		rawNumber := isNumericValue(c) && !c.Scaled && c.ValidWhen == ""
 		if counted && unwrapped && slices.Contains(measures, c) {
-			lists[true] = append(lists[true], valueIn(c, c.Stats.Sentinel))
+			lists[true] = append(lists[true], describeValue(c, c.Stats.Sentinel))
 			fixes[true] = cmp.Or(fixes[true], s.FixFor(c.Name, "no_value", model.NoColumns))
 		} else if hasSentinel && rawNumber && !slices.Contains(measures, c) { // such as time_to_go
-			lists[false] = append(lists[false], valueIn(c, c.Stats.Sentinel))
+			lists[false] = append(lists[false], describeValue(c, c.Stats.Sentinel))
 			fixes[false] = cmp.Or(fixes[false], s.FixFor(c.Name, "no_value", c.AsNoValue(c.Stats.Sentinel)))
 		}
 
 		for _, odd := range c.Sentinels {
-			text := valueIn(c, odd.Number)
+			text := describeValue(c, odd.Number)
 			if odd.Beside != "" {
 				text += " (other readings are near " + odd.Beside + ")"
 			}
@@ -419,25 +419,25 @@ func reportSentinels(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		out = append(out,
 			model.Findingf("stream `%s`: some values look like error codes, so the tables and alerts ignore them: "+
 				"%s. If they are real measurements, use %s%s", s.Name,
-				prose.And(list), fixes[true], likewise(list)))
+				prose.And(list), fixes[true], likewiseSuffix(list)))
 	}
 	if list := lists[false]; len(list) > 0 {
 		out = append(out,
 			model.Findingf("stream `%s`: some values may be error codes, but are treated as real readings: %s. "+
-				"To ignore such a value, use %s%s", s.Name, prose.And(list), fixes[false], likewise(list)))
+				"To ignore such a value, use %s%s", s.Name, prose.And(list), fixes[false], likewiseSuffix(list)))
 	}
 	return out
 }
 
-// likewise ends a remedy that is shown only for the first of several items.
-func likewise(items []string) string {
+// likewiseSuffix ends a remedy that is shown only for the first of several items.
+func likewiseSuffix(items []string) string {
 	if len(items) > 1 {
 		return ", and likewise for the rest"
 	}
 	return ""
 }
 
-func valueIn(c *model.Column, number float64) string {
+func describeValue(c *model.Column, number float64) string {
 	return fmt.Sprintf("%.10g in `%s`", number, c.Name)
 }
 

@@ -29,7 +29,7 @@ const (
 func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	var taken, large []string
 	var fix fmt.Stringer
-	for _, c := range slices.Concat(s.Columns, rowsAsColumns(s, e)) {
+	for _, c := range slices.Concat(s.Columns, pseudoColumns(s, e)) {
 		switch {
 		case c.ScaleGuessed:
 			taken = append(taken,
@@ -37,7 +37,7 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 					prose.Number(c.Stats.Farthest())))
 		case traits.LooksScaled(s, &c):
 			large = append(large, nameWithExample(&c))
-			if c.Value == "" { // a real column, not one from rowsAsColumns
+			if c.Value == "" { // a real column, not one from pseudoColumns
 				fix = cmp.Or(fix, s.FixFor(c.Name, "divide", "10"))
 			}
 		}
@@ -48,7 +48,7 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 			model.Findingf("stream `%s`: some values are implausibly large, so they are divided by a guessed factor: "+
 				"%s. Compare with the device's display. If the values were right as sent, use %s",
 				s.Name, prose.Clean(strings.Join(taken, ", "), prose.MaxListLength),
-				s.FixFor(firstListed(taken), "divide", "1")))
+				s.FixFor(firstColumnName(taken), "divide", "1")))
 	}
 	if len(large) > 0 {
 		out = append(out,
@@ -61,7 +61,7 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 }
 
 func nameWithExample(c *model.Column) string {
-	if c.Value != "" { // a pseudo-column from rowsAsColumns
+	if c.Value != "" { // a pseudo-column from pseudoColumns
 		return fmt.Sprintf("measurement `%s` (e.g. %s)", prose.Clean(c.Value, 60), prose.Number(c.Stats.Farthest()))
 	}
 	return fmt.Sprintf("`%s` (e.g. %s)", c.Name, prose.Number(c.Stats.Farthest()))
@@ -73,7 +73,7 @@ func Integers(s *model.Stream, e *model.Readings) (list []Observation) {
 		return (c.ScaleGuessed && !vocab.Position.MatchString(c.Name)) || traits.LooksScaled(s, &c)
 	})
 
-	for _, c := range slices.Concat(s.Columns, rowsAsColumns(s, e)) {
+	for _, c := range slices.Concat(s.Columns, pseudoColumns(s, e)) {
 		stem := strings.TrimRight(c.Name, "0123456789_")
 		last := vocab.LastPart(stem)
 		millivolts := traits.InMillivolts(s, &c) && c.Stats.Min > minCellMillivolts
@@ -97,8 +97,8 @@ func Integers(s *model.Stream, e *model.Readings) (list []Observation) {
 	return list
 }
 
-// rowsAsColumns returns a pseudo-column per measurement name in a name/value stream, since only some may be integers.
-func rowsAsColumns(s *model.Stream, e *model.Readings) (out []model.Column) {
+// pseudoColumns returns a pseudo-column per measurement name in a name/value stream, since only some may be integers.
+func pseudoColumns(s *model.Stream, e *model.Readings) (out []model.Column) {
 	value := slices.IndexFunc(s.Columns, func(c model.Column) bool {
 		if numeric := c.When == nil && (c.Type == "DOUBLE" || c.HoldsNumbers()); !numeric {
 			return false

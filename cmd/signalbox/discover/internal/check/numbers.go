@@ -39,7 +39,7 @@ func paddedDecimals(s *model.Stream, _ *model.Readings) []model.Finding {
 	}
 	return oneFinding("stream `%s`: the values of %s have leading zeros, and are read as decimal numbers. "+
 		"If they are codes, bit masks or hexadecimal, keep them as strings with %s%s", s.Name,
-		prose.Labelled("column", list), s.FixFor(firstListed(list), "type", "STRING"), likewise(list))
+		prose.Labelled("column", list), s.FixFor(firstColumnName(list), "type", "STRING"), likewiseSuffix(list))
 }
 
 // magnitudeJumps reports jumps by a factor of 10, 100 or 1000, which suggest another unit or a lost decimal mark.
@@ -60,7 +60,7 @@ func magnitudeJumps(s *model.Stream, e *model.Readings) (out []model.Finding) {
 				if tens := traits.ByTens(x, y); tens > 0 {
 					kilo := tens == kiloExponent && len(list) > 3
 					interior := j > 1 && j < len(list)-1
-					rescaled := movesPoint(x, y) || (min(x, y) >= minScaledSlowValue && vocab.MovesSlowly(c.Name))
+					rescaled := losesFraction(x, y) || (min(x, y) >= minScaledSlowValue && vocab.MovesSlowly(c.Name))
 					// These jumps count twice, because one is enough for a finding, as from W to kW.
 					if kilo || (interior && rescaled) {
 						n++
@@ -83,8 +83,8 @@ func magnitudeJumps(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	return out
 }
 
-// movesPoint reports two numbers of which only the smaller has a fraction, as when a device starts to send tenths.
-func movesPoint(x, y float64) bool {
+// losesFraction reports two numbers of which only the smaller has a fraction, as when a device starts to send tenths.
+func losesFraction(x, y float64) bool {
 	small := min(math.Abs(x), math.Abs(y))
 	large := max(math.Abs(x), math.Abs(y))
 	return small != math.Trunc(small) && large == math.Trunc(large)

@@ -90,7 +90,7 @@ func extremeOutliers(c *model.Column, all [][]float64) (out []float64) {
 
 	for _, own := range all {
 		for _, f := range []float64{slices.Min(own), slices.Max(own)} {
-			rest := allBut(own, f)
+			rest := withoutValue(own, f)
 			usual := f != 0 && model.IsUsualNone(c.RawNumber(f))
 			stays := len(own)-len(rest) > 1
 			if (!stays && !usual) || slices.Contains(out, f) {
@@ -103,7 +103,7 @@ func extremeOutliers(c *model.Column, all [][]float64) (out []float64) {
 			case twoValues && !usual && math.Abs(f) < maxStateRatio*max(stateLimit, math.Abs(rest[0])):
 				continue
 			case len(rest) == 0 && usual:
-				rest = allBut(every, f)
+				rest = withoutValue(every, f)
 			case len(rest) == 0:
 				rest = span
 			}
@@ -147,7 +147,7 @@ func stuckIntegers(all [][]float64) (out []float64) {
 	return out
 }
 
-func allBut(list []float64, f float64) []float64 {
+func withoutValue(list []float64, f float64) []float64 {
 	return slices.DeleteFunc(slices.Clone(list), func(g float64) bool { return g == f })
 }
 

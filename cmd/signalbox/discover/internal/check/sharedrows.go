@@ -24,7 +24,7 @@ const minRounds = 3
 // overwrittenReadings finds readings of which only one would be kept.
 func overwrittenReadings(s *model.Stream, e *model.Readings, keys []int) string {
 	if n := e.Collisions(keys); n > 0 {
-		return mixedDevices(s, "one message had different values for the same timestamp ("+prose.Count(n,
+		return mixedDevicesText(s, "one message had different values for the same timestamp ("+prose.Count(n,
 			"reading")+"), of which only the last is shown", nil)
 	}
 	return ""
@@ -51,10 +51,10 @@ func missingKeyColumns(s *model.Stream, e *model.Readings, keys []int) string {
 	}
 
 	if len(list) > 0 {
-		return mixedDevices(s, "the values of "+prose.Labelled("column", list)+" look like device IDs", id)
+		return mixedDevicesText(s, "the values of "+prose.Labelled("column", list)+" look like device IDs", id)
 	}
 	if c := traits.ExplainingColumn(s, e, keys, nil, false); c >= 0 {
-		return mixedDevices(s, traits.DescribeConflict(s, e, c, keys), &s.Columns[c])
+		return mixedDevicesText(s, traits.DescribeConflict(s, e, c, keys), &s.Columns[c])
 	}
 	return ""
 }
@@ -69,13 +69,13 @@ func rotatesInRow(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 		return false
 	}
 
-	k := e.Sequence(keys, c)
+	seq := e.Sequence(keys, c)
 	if col.Type != "STRING" { // such as the pin numbers of a board
-		irregular := k.Changes > 0 && k.Stays > 0 && !k.Even
+		irregular := seq.Changes > 0 && seq.Stays > 0 && !seq.Even
 		return irregular && !strings.HasPrefix(vocab.LastPart(col.Name), "chan") &&
 			len(col.Stats.Distinct) <= traits.MaxRooms
 	}
-	return rotates(k) && k.Changes > 2
+	return rotates(seq) && seq.Changes > 2
 }
 
 // rotatesInBursts reports words that rotate within each burst, in messages with the same fields. They cannot be
@@ -86,9 +86,9 @@ func rotatesInBursts(s *model.Stream, e *model.Readings, keys []int, c int) bool
 	if !repeatingWords || v.AreUnits() || len(s.Columns) < len(keys)+2 {
 		return false
 	}
-	k := e.Sequence(keys, c)
-	inBursts := k.Quick*2 >= k.Changes && k.Quick < k.Changes
-	return rotates(k) && inBursts && !traits.OtherFields(s, e, c)
+	seq := e.Sequence(keys, c)
+	inBursts := seq.Quick*2 >= seq.Changes && seq.Quick < seq.Changes
+	return rotates(seq) && inBursts && !traits.OtherFields(s, e, c)
 }
 
 // alternatingValues finds a value that alternates between a few levels, as when several devices share a row.
@@ -106,7 +106,7 @@ func alternatingValues(s *model.Stream, e *model.Readings, by []int) string {
 
 			// Integers that differ by 1 are a switch, or noise in the last digit.
 			if traits.GoesRound(list) && (!c.Stats.Integers || slices.Max(list)-slices.Min(list) > 1) {
-				return mixedDevices(s, fmt.Sprintf("column `%s` alternates between %s and %s, as if two devices took "+
+				return mixedDevicesText(s, fmt.Sprintf("column `%s` alternates between %s and %s, as if two devices took "+
 					"turns", c.Name, prose.Number(list[0]), prose.Number(list[1])), nil)
 			}
 		}
@@ -129,7 +129,7 @@ func cyclingValues(s *model.Stream, e *model.Readings) string {
 		})
 		if wait := cycleTime(e, rows, at); wait > 0 {
 			first := prose.Join(rows[:3], func(row int) string { return prose.Number(e.Numbers[at][row]) })
-			return mixedDevices(s, fmt.Sprintf("column `%s` cycles through values (e.g. %s) that repeat every %s, as "+
+			return mixedDevicesText(s, fmt.Sprintf("column `%s` cycles through values (e.g. %s) that repeat every %s, as "+
 				"if several devices took turns", s.Columns[at].Name, first, wait.Round(model.MinInterval)), nil)
 		}
 	}
@@ -178,7 +178,7 @@ func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) str
 				}
 				evidence := fmt.Sprintf("messages arrive in bursts of %d with different values of `%s` (`%s`, `%s`)", n,
 					c.Name, sample(0), sample(1))
-				return mixedDevices(s, evidence, &c)
+				return mixedDevicesText(s, evidence, &c)
 			}
 		}
 	}
@@ -216,12 +216,12 @@ func mayProveKeyLater(s *model.Stream, e *model.Readings, keys []int, c int) boo
 		return false
 	}
 
-	k := e.Sequence(keys, c)
+	seq := e.Sequence(keys, c)
 	idLike := col.Stats.Words > 0 || col.Stats.Repeats || col.Stats.LongNumbers()
 	ids := traits.Identifies(col) && idLike
-	erratic := !k.Even && !k.Slow && k.Changes*2 > k.Pairs
+	erratic := !seq.Even && !seq.Slow && seq.Changes*2 > seq.Pairs
 	switch {
-	case k.Changes == 0, k.Together:
+	case seq.Changes == 0, seq.Together:
 		return false
 		// Nothing else names a device, and the timing is not that of a single device.
 	case !traits.KeyNamesDevices(s, e, keys) && erratic && isUnclassifiedString(col):
@@ -234,10 +234,10 @@ func mayProveKeyLater(s *model.Stream, e *model.Readings, keys []int, c int) boo
 
 	weaklyNamedNumber := col.Type == "DOUBLE" && rank > model.RankPart
 	reading := weaklyNamedNumber && (traits.KeyNamesDevices(s, e, keys) || vocab.IsKnownWord(vocab.LastPart(col.Name)))
-	if e.TooFewMessages(keys) && !k.Slow && !reading {
+	if e.TooFewMessages(keys) && !seq.Slow && !reading {
 		return true
 	}
-	return k.Changes*2 >= k.Pairs && traits.Jumps(s, e, keys) && !vocab.SlowQuantity.MatchString(col.Name)
+	return seq.Changes*2 >= seq.Pairs && traits.Jumps(s, e, keys) && !vocab.SlowQuantity.MatchString(col.Name)
 }
 
 // isUnclassifiedString reports a string that is not known to be a value, time or message ID.

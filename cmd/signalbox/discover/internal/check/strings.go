@@ -36,8 +36,8 @@ var (
 	jsonNumberField = vocab.Compile(`": ?-?\d`)
 	// trailingPair matches a named value after another value: 21.5, air: 40.
 	trailingPair = vocab.Compile(`, *\pL[^,;|:=]*[:=] *[^ /]`)
-	// duration matches PT86S and 0h52.
-	duration = vocab.Compile(`^(-?P(\d+D)?T[\d.HM-]*\d[HMS]|\d+h ?\d+(m|min)?)$`)
+	// durationText matches PT86S and 0h52.
+	durationText = vocab.Compile(`^(-?P(\d+D)?T[\d.HM-]*\d[HMS]|\d+h ?\d+(m|min)?)$`)
 )
 
 // numbersInStrings reports strings that hold measurements.
@@ -84,7 +84,7 @@ func numbersInStrings(s *model.Stream, e *model.Readings) (out []model.Finding) 
 		"cannot use them. To copy the first one (here %s) into a new column, use %s, replacing NAME with a name of "+
 		"your choice. In that pattern, {} is the number and * is any text", s.Name, prose.Labelled("column", list),
 		firstNumberIn(samples[0]),
-		s.FixFor("NAME", "from", "part("+firstListed(list)+", '"+numberPattern(samples[0])+"')"))
+		s.FixFor("NAME", "from", "part("+firstColumnName(list)+", '"+numberPattern(samples[0])+"')"))
 	return append(out, note)
 }
 
@@ -138,7 +138,7 @@ func paddedStrings(s *model.Stream, _ *model.Readings) []model.Finding {
 	}
 	return oneFinding("stream `%s`: the values of %s have leading zeros, so they are stored as strings. If they are "+
 		"measurements, store them as numbers with %s%s",
-		s.Name, prose.Labelled("column", list), s.FixFor(firstListed(list), "type", "DOUBLE"), likewise(list))
+		s.Name, prose.Labelled("column", list), s.FixFor(firstColumnName(list), "type", "DOUBLE"), likewiseSuffix(list))
 }
 
 // hasChildColumns reports whether c is JSON that is kept as text, and whose fields also have their own columns.
@@ -183,7 +183,8 @@ func measurementExample(s *model.Stream, e *model.Readings, i int, by []int) str
 	}
 
 	if at := slices.IndexFunc(c.Stats.Distinct, func(text string) bool {
-		return duration.MatchString(text) || (vocab.QuantityWord.MatchString(vocab.LastPart(c.Name)) && hasNumber(text))
+		return durationText.MatchString(text) ||
+			(vocab.QuantityWord.MatchString(vocab.LastPart(c.Name)) && hasNumber(text))
 	}); at >= 0 && len(c.Stats.Distinct) > 1 && !vocab.NoReading.MatchString(c.Name) {
 		return c.Stats.Distinct[at]
 	}

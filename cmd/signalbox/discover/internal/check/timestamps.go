@@ -88,7 +88,7 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 	})
 
 	var list []string
-	var answer fmt.Stringer
+	var fix fmt.Stringer
 	source := "such a column"
 	for _, c := range s.Columns {
 		better := vocab.MeasuredTime.MatchString(c.Name) && !measured
@@ -118,8 +118,8 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 			list = append(list, fmt.Sprintf("`%s` (e.g. %s)", c.Name, prose.Clean(c.Stats.Distinct[0], 40)))
 			selectable := c.When == nil && !c.InTopic
 			usesIt := func(t *model.Draft) bool { return t.HasColumn(c.Name) && t.Time.From == c.From }
-			if answer == nil && selectable && (len(list) > 1 || !slices.ContainsFunc(s.Drafts, usesIt)) {
-				answer = timeFrom(s, &c)
+			if fix == nil && selectable && (len(list) > 1 || !slices.ContainsFunc(s.Drafts, usesIt)) {
+				fix = timeSetting(s, &c)
 				source = prose.Name(c.Name)
 			}
 		}
@@ -128,12 +128,12 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 	if list == nil {
 		return nil
 	}
-	if answer == nil {
-		answer = model.Advice("that column's path in the mapping in edge.yaml: time: {from: PATH}")
+	if fix == nil {
+		fix = model.Advice("that column's path in the mapping in edge.yaml: time: {from: PATH}")
 	}
 	return oneFinding("stream `%s`: the time of the measurement may be in column %s, but the readings' timestamps do "+
 		"not come from there. Delayed readings may therefore get the wrong time. To take the timestamp from %s, use %s",
-		s.Name, prose.Clean(strings.Join(list, " or "), prose.MaxListLength), source, answer)
+		s.Name, prose.Clean(strings.Join(list, " or "), prose.MaxListLength), source, fix)
 }
 
 // isUnusedAge reports whether c holds an age that the event time ignores. timed means that the stream has an event
@@ -161,7 +161,7 @@ func followsTime(c *model.Column, timed, brief bool) bool {
 // recentTimeFields reports fields with times of the last day in a stream that uses the time of receipt.
 func recentTimeFields(s *model.Stream, _ *model.Readings) []model.Finding {
 	var list []string
-	var answer fmt.Stringer
+	var fix fmt.Stringer
 	for _, c := range s.Columns {
 		if c.Key || strings.HasSuffix(c.Name, model.OfMinute) {
 			continue
@@ -174,7 +174,7 @@ func recentTimeFields(s *model.Stream, _ *model.Readings) []model.Finding {
 		updated := len(c.Stats.Distinct) > 1 || (len(c.Stats.Times) > 0 && vocab.UpdateTerm.MatchString(c.Name))
 		recent := updated && c.Stats.AreRecent() && !slices.ContainsFunc(c.Stats.Times, old)
 		if current := recent || countsSeconds(c.Stats) || areToday(c.Stats); current || showsTimeOfDay(&c) {
-			answer = cmp.Or(answer, timeFrom(s, &c))
+			fix = cmp.Or(fix, timeSetting(s, &c))
 			list = append(list, fmt.Sprintf("`%s` (e.g. %s)", c.Name, prose.Clean(c.Stats.First(), 40)))
 		}
 	}
@@ -186,7 +186,7 @@ func recentTimeFields(s *model.Stream, _ *model.Readings) []model.Finding {
 		return nil
 	}
 	return oneFinding("stream `%s`: readings get the time of receipt, but a timestamp seems to be in %s. "+
-		"If that is the time of the measurement, use %s", s.Name, prose.Labelled("column", list), answer)
+		"If that is the time of the measurement, use %s", s.Name, prose.Labelled("column", list), fix)
 }
 
 // showsTimeOfDay reports a changing time of day. Digits alone may be a duration, unless the name says otherwise.
@@ -333,12 +333,12 @@ func showsDay(m payload.TimedValue) bool {
 	return has(m.Received) || has(m.Received.AddDate(0, 0, -1)) || isUnixTime
 }
 
-// timeFrom returns the setting that makes a column the event time. It returns it as plain advice if the user must also
-// supply the format.
-func timeFrom(s *model.Stream, c *model.Column) fmt.Stringer {
-	answer := s.FixFor(model.TimeColumn, "from", c.Name)
+// timeSetting returns the setting that makes a column the event time. It returns it as plain advice if the user must
+// also supply the format.
+func timeSetting(s *model.Stream, c *model.Column) fmt.Stringer {
+	fix := s.FixFor(model.TimeColumn, "from", c.Name)
 	if _, _, err := payload.InUTC.Read(c.Stats.First(), "", time.Time{}); err != nil {
-		return model.Advice(answer.String())
+		return model.Advice(fix.String())
 	}
-	return answer
+	return fix
 }

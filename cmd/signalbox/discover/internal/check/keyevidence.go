@@ -25,14 +25,14 @@ func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 	var doubtful *model.Column
 	for _, c := range slices.Backward(keys) {
 		col, rest := &s.Columns[c], traits.Without(keys, c)
-		k := e.Sequence(rest, c)
+		seq := e.Sequence(rest, c)
 		singleReading := len(e.Instants) == 1 && len(keys) == 1
 		switch {
 		case col.KeyFixed, isCounterKey(s, col):
 		case !col.InTopic && (traits.Splits(s, e, rest, c) || isSometimesMissing(e, c, rest)):
 			return fmt.Sprintf("devices are identified by `%s`, but some readings lack that field, and show up as an "+
 				"extra device without a name", col.Name) + dropKeyAdvice(s, col)
-		case e.IsPosition[c] && k.Changes > 0 && !traits.IsBareList(s):
+		case e.IsPosition[c] && seq.Changes > 0 && !traits.IsBareList(s):
 			return fmt.Sprintf("the elements of %s have no ID, so each is treated as a separate device, numbered by "+
 				"its position (column `%s`). If the order changes, their values get mixed up. If they are parts of "+
 				"one device, give each its own column with %s. %s", describeList(s), col.Name,
@@ -74,7 +74,7 @@ func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 			return fmt.Sprintf("the values of `%s` (e.g. %s) are treated as separate devices, but their readings "+
 				"look alike. They may be gateways that forward the messages of one device", col.Name,
 				col.Stats.Examples()) + dropKeyAdvice(s, col)
-		case lacksEvidence(s, e, k, keys, c):
+		case lacksEvidence(s, e, seq, keys, c):
 			doubtful = cmp.Or(doubtful, col)
 			list = append(list, fmt.Sprintf("`%s` (e.g. %s)", col.Name, col.Stats.Examples()))
 		}
@@ -121,9 +121,9 @@ func dropKeyAdvice(s *model.Stream, c *model.Column) string {
 	return advice
 }
 
-// mixedDevices returns the text of a finding that several devices share a row, with the evidence, the present key and
-// the remedy. id is the column that seems to tell the devices apart, or nil.
-func mixedDevices(s *model.Stream, evidence string, id *model.Column) string {
+// mixedDevicesText returns the text of a finding that several devices share a row, with the evidence, the present key
+// and the remedy. id is the column that seems to tell the devices apart, or nil.
+func mixedDevicesText(s *model.Stream, evidence string, id *model.Column) string {
 	text := "all messages are treated as one device, but may come from several: " + evidence
 	if keys := s.Keys(); len(keys) > 0 {
 		text = fmt.Sprintf("readings with the same %s are treated as one device, but may come from several: %s",
@@ -178,35 +178,35 @@ func mayBeEventCode(c *model.Column) bool {
 }
 
 // lacksEvidence reports whether the readings fail to show that key column c, with sequence k, separates devices.
-func lacksEvidence(s *model.Stream, e *model.Readings, k model.Sequence, keys []int, c int) bool {
+func lacksEvidence(s *model.Stream, e *model.Readings, seq model.Sequence, keys []int, c int) bool {
 	rest := traits.Without(keys, c)
-	unproven := k.Changes > 0 && (!traits.Proves(s, e, k, rest, c) || isOnlySequential(s, e, k, rest, c))
+	unproven := seq.Changes > 0 && (!traits.Proves(s, e, seq, rest, c) || isOnlySequential(s, e, seq, rest, c))
 	if unproven || isStateLikeLevel(s, e, keys, c) {
 		return true
 	}
-	return k.Changes > 0 && !k.Together && hasCompetingKey(s, e, rest, c)
+	return seq.Changes > 0 && !seq.Together && hasCompetingKey(s, e, rest, c)
 }
 
 // isOnlySequential reports a secondary key that is not named like a device or part, and whose values only follow one
 // another. A state would correlate with the readings just as well.
-func isOnlySequential(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+func isOnlySequential(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, c int) bool {
 	col := &s.Columns[c]
 	named := slices.Contains([]model.Rank{model.RankDevice, model.RankPart, model.RankModel}, traits.RankByName(*col))
 	structural := col.InTopic || col.Tag || strings.HasPrefix(col.From, "key(")
 	if len(rest) == 0 || named || structural {
 		return false
 	}
-	return k.Quick == 0 && !e.SideBySide(k, rest, c) && !traits.NamesNumber(s, c)
+	return seq.Quick == 0 && !e.SideBySide(seq, rest, c) && !traits.NamesNumber(s, c)
 }
 
 // isStateLikeLevel reports a topic level that acts like a state of the levels before it. Later levels are ignored
 // because they may change with it.
 func isStateLikeLevel(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	before := keys[:slices.Index(keys, c)]
-	k := e.Sequence(before, c)
+	seq := e.Sequence(before, c)
 	belowDevices := s.Columns[c].InTopic && e.Varies(before)
-	changesRarely := k.Stays > k.Changes && k.Changes > 0
-	likeOneDevice := k.Even || k.Returns == 0
+	changesRarely := seq.Stays > seq.Changes && seq.Changes > 0
+	likeOneDevice := seq.Even || seq.Returns == 0
 	return belowDevices && changesRarely && likeOneDevice
 }
 
@@ -226,15 +226,15 @@ func changesPerMessage(s *model.Stream, e *model.Readings, keys []int, c int) bo
 		return true
 	}
 
-	k := e.Sequence(traits.Without(keys, c), c)
-	if k.Pairs <= 2 || k.Changes == 0 {
+	seq := e.Sequence(traits.Without(keys, c), c)
+	if seq.Pairs <= 2 || seq.Changes == 0 {
 		return false
 	}
 
 	if !col.InTopic {
 		return traits.TopicsRepeat(s) && !vocab.AreMeasured(col.Stats.Distinct)
 	}
-	neverReturns := k.Pairs > 4 && k.Changes == k.Pairs && k.Returns == 0
+	neverReturns := seq.Pairs > 4 && seq.Changes == seq.Pairs && seq.Returns == 0
 	return col.Stats.ArePerMessage() || (neverReturns && hasRecurringID(s, e, c))
 }
 
@@ -268,8 +268,8 @@ func hasCompetingKey(s *model.Stream, e *model.Readings, rest []int, c int) bool
 		}
 
 		better := !traits.Identifies(col) || vocab.OwnPlace.MatchString(col.From) || vocab.MachineWord.MatchString(o.Name)
-		k := e.Sequence(with, c)
-		steady := k.Changes > 0 && k.Even && !k.InTurn
+		seq := e.Sequence(with, c)
+		steady := seq.Changes > 0 && seq.Even && !seq.InTurn
 		if steady || (better && slices.Equal(e.GroupBy(with), e.GroupBy(append(slices.Clone(rest), c)))) {
 			return true
 		}
