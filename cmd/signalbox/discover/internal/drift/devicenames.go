@@ -39,10 +39,10 @@ type NewName struct{ Stream, Column, From, To string }
 
 // topicTracker tracks cleared and new topics.
 type topicTracker struct {
-	last    map[string]uint64 // hash of each topic's last message; 0 if that came before this start
-	cleared []emptiedTopic
-	wills   bool // a topic was emptied and came back, so these devices have empty last wills
-	names   []NewName
+	last          map[string]uint64 // hash of each topic's last message; 0 if that came before this start
+	cleared       []emptiedTopic
+	hasEmptyWills bool // a topic was emptied and came back, so these devices have empty last wills
+	names         []NewName
 }
 
 type emptiedTopic struct {
@@ -78,8 +78,8 @@ func (w *Watch) trackTopic(m *recording.Message) {
 	case len(m.Payload) == 0 && len(h.cleared) < maxCleared:
 		h.cleared = append(h.cleared, emptiedTopic{m.Topic, m.At, last})
 	case last == xxh3.Hash(nil):
-		h.wills = h.wills || len(m.Payload) > 0
-	case !known && !m.Retained && !h.wills:
+		h.hasEmptyWills = h.hasEmptyWills || len(m.Payload) > 0
+	case !known && !m.Retained && !h.hasEmptyWills:
 		w.matchClearedTopic(m)
 	}
 }
@@ -150,9 +150,9 @@ func (w *Watch) TakeNewNames() (names []NewName) {
 	return names
 }
 
-// givenNames tracks which device sends under each user-assigned name. It is not persisted, because a conflict
+// assignedNames tracks which device sends under each user-assigned name. It is not persisted, because a conflict
 // reappears right after a restart.
-type givenNames struct {
+type assignedNames struct {
 	decoder *decode.Decoder        // also reads each name as it was sent; nil if no mapping has names
 	senders map[string]*lastSender // by stream, key and columns
 	found   map[string]string      // notices, by stream and key
@@ -170,8 +170,8 @@ type lastSender struct {
 // minSenderChanges is how often a row's sender must change to show that two devices are active.
 const minSenderChanges = 4
 
-func newGivenNames(mappings []decode.Mapping) givenNames {
-	g := givenNames{senders: map[string]*lastSender{}, found: map[string]string{}}
+func newAssignedNames(mappings []decode.Mapping) assignedNames {
+	g := assignedNames{senders: map[string]*lastSender{}, found: map[string]string{}}
 	some := false
 	mappings = slices.Clone(mappings)
 	for i := range mappings {
@@ -251,8 +251,8 @@ func (w *Watch) trackSender(stream, called, sent, filled string) {
 	last.name = sent
 }
 
-// labels tracks the labels that were sent with one device ID.
-type labels struct {
+// labelHistory tracks the labels that were sent with one device ID.
+type labelHistory struct {
 	now, before Cadence
 	first       string
 	readings    int  // readings with the current label
@@ -263,8 +263,8 @@ type labels struct {
 // probes sends fewer readings for each.
 const SettledAfter = 20
 
-// see records a reading and reports whether its label has replaced the previous one.
-func (l *labels) see(name string, at time.Time) bool {
+// record records a reading and reports whether its label has replaced the previous one.
+func (l *labelHistory) record(name string, at time.Time) bool {
 	const maxGapIntervals = 3
 	if name != l.now.Name {
 		l.shared, l.first = l.shared || name == l.first, cmp.Or(l.first, name)
@@ -315,7 +315,7 @@ func (w *Watch) trackLabels(b *column.Batch, key []string, at time.Time) {
 		for _, i := range ids {
 			who += text.Of(fields[i].Type, b.Cols[i].Datum(row)) + "\x00"
 		}
-		if l := track(w, w.labels, who, labels{}); l != nil && l.see(b.Cols[name].Datum(row).S, at) {
+		if l := track(w, w.labels, who, labelHistory{}); l != nil && l.record(b.Cols[name].Datum(row).S, at) {
 			if !w.hasLabel(stream, l.before.Name) {
 				w.topics.names = append(w.topics.names, NewName{stream, fields[name].Name, l.before.Name, l.now.Name})
 			}

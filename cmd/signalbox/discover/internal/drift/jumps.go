@@ -48,10 +48,10 @@ type series struct {
 	Motion   motion  `json:",omitzero"`
 
 	// Instead counts, for each column that this one may replace, the readings since that column had one. It holds
-	// hasBoth if the device sends both.
+	// sendsBoth if the device sends both.
 	Instead map[string]int `json:",omitempty"`
 
-	fellFrom float64 // the value before a large step; see checkSentinelStep
+	beforeStep float64 // the value before a large step; see checkSentinelStep
 }
 
 // Number checks the next value of a numeric column.
@@ -68,9 +68,9 @@ func (w *Watch) Number(stream, col, device string, x float64) {
 	v.Heard = w.Now
 	w.checkRenamedField(name, device)
 
-	if x := unconverted(&c.mapped, x); slices.Contains(payload.KnownSentinels, x) {
+	if x := sentinelAsSent(&c.mapped, x); slices.Contains(payload.KnownSentinels, x) {
 		jumped := v.Calm > 0 && math.Abs(x-v.Last) > sentinelMargin+sentinelFactor*math.Abs(v.Last)
-		if jumped && !c.Wild && !w.leavesOut(col, x) {
+		if jumped && !c.Wild && !w.sqlFiltersOut(col, x) {
 			w.note("no value of "+name, "column %s jumped from %[3]s to %[2]s. If %[2]s is an error code, it "+
 				"distorts averages and alerts. To ignore it, %[4]s",
 				describeSeries(who), prose.Number(x), prose.Number(v.Last), c.sentinelAdvice(col, x))
@@ -82,7 +82,7 @@ func (w *Watch) Number(stream, col, device string, x float64) {
 	v.Calm = max(v.Calm, -v.Calm)
 	temperature := vocab.Temperature.MatchString(col)
 	powerOn := x == traits.PowerOn && v.Calm > 0 && v.Last < traits.PowerOn/2
-	if temperature && powerOn && !w.leavesOut(col, x) {
+	if temperature && powerOn && !w.sqlFiltersOut(col, x) {
 		w.note("no value of "+name, "column %s jumped from %[3]s to %[2]d, the value that many temperature probes "+
 			"report after a power loss. To ignore it, %[4]s", describeSeries(who), traits.PowerOn, prose.Number(v.Last),
 			c.sentinelAdvice(col, x))
@@ -117,7 +117,7 @@ func (w *Watch) Number(stream, col, device string, x float64) {
 func (c *columnState) scaledAboveOthers(col string, x float64) bool {
 	peer := &c.largest
 	lostDecimals := !c.Wild && peer.Decimals > 0 && x == math.Trunc(x)
-	return peer.inTenths(col, x) || (lostDecimals && traits.TensAbove(x, peer.Last))
+	return peer.changesDecimalScale(col, x) || (lostDecimals && traits.TensAbove(x, peer.Last))
 }
 
 // checkScale advances the series to x and reports a lasting jump by a power of ten.
@@ -129,7 +129,7 @@ func (w *Watch) checkScale(who, col string, c *columnState, v *series, x float64
 	toKilo := fraction != "" && v.Decimals == 0 && math.Abs(tens+kiloDecades) < kiloTolerance
 	rescaled := func() bool {
 		byTens := !c.Wild && x*v.Last > 0 && traits.ByTens(v.Last, x) > 0
-		return toKilo || byTens || v.inTenths(col, x)
+		return toKilo || byTens || v.changesDecimalScale(col, x)
 	}
 
 	switch {
@@ -160,8 +160,8 @@ func (w *Watch) checkScale(who, col string, c *columnState, v *series, x float64
 	v.Last = x
 	v.Decimals = max(v.Decimals, len(fraction))
 
-	switch c.see(v); {
-	case v.From == 0 || v.Calm != CalmReadings || !v.pointMoved(col):
+	switch c.updateLargest(v); {
+	case v.From == 0 || v.Calm != CalmReadings || !v.decimalPointMoved(col):
 	case v.New:
 		w.Found.Scales[who] = fmt.Sprintf("column %s is %s, but about %s on other devices",
 			describeSeries(who), prose.Number(v.To), prose.Number(v.From))
@@ -227,10 +227,10 @@ const (
 	minDegreeStep = 5 * nearDegrees
 )
 
-// inTenths reports a temperature or humidity that switches between decimals and integers scaled by a power of ten. If
-// it crosses maxUnscaled, the factor may be less exact, because the real value can change too, as when a room cools
-// overnight.
-func (v *series) inTenths(col string, x float64) bool {
+// changesDecimalScale reports a temperature or humidity that switches between decimals and integers scaled by a power
+// of ten. If it crosses maxUnscaled, the factor may be less exact, because the real value can change too, as when a
+// room cools overnight.
+func (v *series) changesDecimalScale(col string, x float64) bool {
 	const (
 		minFactor, maxFactor       = 5, 2000
 		tightDecades, looseDecades = 0.06, 0.2
@@ -266,19 +266,19 @@ func (v *series) inTenths(col string, x float64) bool {
 
 // sentinelAdvice explains how to turn x into NULL. It prefers the mapping, because tables then keep their data.
 func (c *columnState) sentinelAdvice(col string, x float64) string {
-	if !c.noValue {
+	if !c.supportsNoValue {
 		return fmt.Sprintf("replace each use of %[1]s with nullif(%[1]s, %[2]s) in pipeline.sql and rules.yaml", col,
 			prose.Number(x))
 	}
 	return fmt.Sprintf("set no_value: [%s] on the column in %s", c.mapped.AsNoValue(x), model.EdgeFile)
 }
 
-// leavesOut reports whether the folder's SQL already filters x out, in the form that discover generates.
-func (w *Watch) leavesOut(col string, x float64) bool { return traits.SQLLeavesOut(w.sql, col, x) }
+// sqlFiltersOut reports whether the folder's SQL already filters x out, in the form that discover generates.
+func (w *Watch) sqlFiltersOut(col string, x float64) bool { return traits.SQLLeavesOut(w.sql, col, x) }
 
-// pointMoved distinguishes a new scale from a real jump, such as a kettle switching on: the number of decimals changes
-// with the magnitude. Integers are judged by the column name instead.
-func (v *series) pointMoved(col string) bool {
+// decimalPointMoved distinguishes a new scale from a real jump, such as a kettle switching on: the number of decimals
+// changes with the magnitude. Integers are judged by the column name instead.
+func (v *series) decimalPointMoved(col string) bool {
 	if v.Decimals+v.Before == 0 && vocab.MovesSlowly(col) && min(math.Abs(v.From), math.Abs(v.To)) >= maxUnscaled {
 		return true
 	}
@@ -293,8 +293,8 @@ func isOftenScaled(col string) bool {
 	return vocab.Temperature.MatchString(col) || vocab.Voltage.MatchString(col) || vocab.Humidity.MatchString(col)
 }
 
-// unconverted undoes the column's unit conversion if f was sent as a sentinel. Otherwise it returns f.
-func unconverted(c *model.Column, f float64) float64 {
+// sentinelAsSent undoes the column's unit conversion if f was sent as a sentinel. Otherwise it returns f.
+func sentinelAsSent(c *model.Column, f float64) float64 {
 	for _, factor := range slices.Sorted(maps.Values(c.Units)) {
 		sent := catalog.Rounded(f / factor)
 		if (sent < 0 || sent > largeSentinel) && slices.Contains(payload.KnownSentinels, sent) {

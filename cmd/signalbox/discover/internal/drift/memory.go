@@ -29,13 +29,13 @@ type columnState struct {
 	Calculation string // how its mappings convert a number
 	Wild        bool   // its values jump naturally, as power and light do
 
-	largest series       // the stable series with the largest magnitude
-	mapped  model.Column // from its last mapping
-	noValue bool         // that mapping supports no_value
+	largest         series       // the stable series with the largest magnitude
+	mapped          model.Column // from its last mapping
+	supportsNoValue bool         // that mapping supports no_value
 }
 
-// see updates the largest stable series.
-func (c *columnState) see(v *series) {
+// updateLargest updates the largest stable series.
+func (c *columnState) updateLargest(v *series) {
 	if v.Calm >= CalmReadings && v.From == 0 && math.Abs(v.Last) >= math.Abs(c.largest.Last) {
 		c.largest = *v
 	}
@@ -51,7 +51,8 @@ const (
 	ItsRows = "[]"
 )
 
-// Answered reports whether the user has edited a notice's subject: a column, a stream or a value that a topic describes.
+// Answered reports whether the user has edited a notice's subject: a column, a stream or a value that a topic
+// describes.
 func (w *Watch) Answered(about string, edited Edit) bool {
 	subject := about
 	if kind, rest, has := strings.Cut(about, " of "); has && !strings.Contains(kind, ".") { // as in "sign of shop.t1"
@@ -122,7 +123,7 @@ func (w *Watch) Recall(old *Memory, edited Edit) {
 		if c := w.Column(name); c.Calculation == was.Calculation || (jumped[name] && v.From == 0) {
 			w.Series[who] = v
 			c.Wild = was.Wild
-			c.see(v)
+			c.updateLargest(v)
 		}
 	}
 
@@ -161,15 +162,15 @@ func (w *Watch) Mended(topics decode.Topics) {
 
 // Rename moves the state of devices to their new names.
 func (m *Memory) Rename(list []NewName) {
-	m.Series, m.Words = underNewNames(m.Series, list), underNewNames(m.Words, list)
-	m.Found.Scales, m.Found.Changes = underNewNames(m.Found.Scales, list), underNewNames(m.Found.Changes, list)
+	m.Series, m.Words = renameSubjects(m.Series, list), renameSubjects(m.Words, list)
+	m.Found.Scales, m.Found.Changes = renameSubjects(m.Found.Scales, list), renameSubjects(m.Found.Changes, list)
 }
 
-func underNewNames[T any](old map[string]T, list []NewName) map[string]T {
+func renameSubjects[T any](old map[string]T, list []NewName) map[string]T {
 	out := map[string]T{}
 	moved := map[string]T{}
 	for about, v := range old {
-		if now := underNewName(about, list); now != about {
+		if now := renameSubject(about, list); now != about {
 			moved[now] = v
 		} else {
 			out[about] = v
@@ -179,8 +180,8 @@ func underNewNames[T any](old map[string]T, list []NewName) map[string]T {
 	return out
 }
 
-// underNewName renames the device at the end of a subject: a topic, followed by the key values that are not in it.
-func underNewName(about string, list []NewName) string {
+// renameSubject renames the device at the end of a subject: a topic, followed by the key values that are not in it.
+func renameSubject(about string, list []NewName) string {
 	for _, x := range list {
 		_, column, _ := strings.Cut(" "+about, " "+x.Stream+".")
 		_, device, _ := strings.Cut(column, " of ")

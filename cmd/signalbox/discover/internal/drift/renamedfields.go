@@ -17,14 +17,14 @@ import (
 
 // renamedColumn pairs two similarly named columns of an earlier and a later mapping of one topic.
 type renamedColumn struct {
-	old, fresh string // as STREAM.COLUMN
-	path, both string // the later column's from, and a from that reads both fields
+	old, later         string // as STREAM.COLUMN
+	path, combinedFrom string // the later column's from, and a from that reads both fields
 }
 
 // nameDistance returns the edit distance of the names, or 0 if one is a prefix of the other.
 func (t renamedColumn) nameDistance() int {
 	_, x, _ := strings.Cut(t.old, ".")
-	_, y, _ := strings.Cut(t.fresh, ".")
+	_, y, _ := strings.Cut(t.later, ".")
 	if strings.HasPrefix(x, y) || strings.HasPrefix(y, x) {
 		return 0
 	}
@@ -48,7 +48,7 @@ func renameCandidates(mappings []decode.Mapping) map[string][]renamedColumn {
 	slices.SortStableFunc(all, func(a, b renamedColumn) int { return a.nameDistance() - b.nameDistance() })
 	out := map[string][]renamedColumn{}
 	for _, t := range all {
-		out[t.old], out[t.fresh] = append(out[t.old], t), append(out[t.fresh], t)
+		out[t.old], out[t.later] = append(out[t.old], t), append(out[t.later], t)
 	}
 	return out
 }
@@ -78,8 +78,8 @@ func renamesBetween(old, m *decode.Mapping) (out []renamedColumn) {
 
 const aboutRename = "new name of "
 
-// hasBoth marks, in series.Instead, a device that sends both fields. If one probe fails, that is not a rename.
-const hasBoth = -1
+// sendsBoth marks, in series.Instead, a device that sends both fields. If one probe fails, that is not a rename.
+const sendsBoth = -1
 
 // checkRenamedField reports a field that a device sends in place of another. It reports it only once, so that the user
 // can dismiss the notice.
@@ -89,8 +89,8 @@ func (w *Watch) checkRenamedField(name, device string) {
 	delete(w.Found.Changes, aboutRename+name+of)
 
 	for _, t := range w.renames[name] {
-		v := w.Series[t.fresh+of]
-		if v == nil || w.Series[t.old+of] == nil || v.Instead[t.old] == hasBoth {
+		v := w.Series[t.later+of]
+		if v == nil || w.Series[t.old+of] == nil || v.Instead[t.old] == sendsBoth {
 			continue
 		}
 
@@ -98,14 +98,15 @@ func (w *Watch) checkRenamedField(name, device string) {
 			v.Instead = map[string]int{}
 		}
 		if name == t.old {
-			v.Instead[t.old] = hasBoth
+			v.Instead[t.old] = sendsBoth
 		} else if v.Instead[t.old]++; v.Instead[t.old] == CalmReadings && !named {
 			stream, col, _ := strings.Cut(t.old, ".")
-			other, _, _ := strings.Cut(t.fresh, ".")
+			other, _, _ := strings.Cut(t.later, ".")
 			w.note(aboutRename+t.old+of, "device `%s` has stopped sending `%s`, and now sends `%s`, which is stored "+
 				"in another stream, `%s`. The alerts of stream `%s` do not see it. If the field was only renamed, "+
 				"let the column `%[2]s` in %[6]s read both, with from: %[7]s",
-				prose.Clean(device, 100), col, prose.Clean(t.path, 60), other, stream, model.EdgeFile, prose.Quote(t.both))
+				prose.Clean(device, 100), col, prose.Clean(t.path, 60), other, stream, model.EdgeFile,
+				prose.Quote(t.combinedFrom))
 			named = true
 		}
 	}

@@ -47,9 +47,9 @@ func mayNumberDevice(f column.Field) bool {
 type Sharing struct {
 	first, other Cadence
 	since        int // readings of first after the last one of other
-	// together means that two serial numbers came before the first had a regular interval, as when both devices send
-	// from the start.
-	together bool
+	// startedTogether means that two serial numbers came before the first had a regular interval, as when both devices
+	// send from the start.
+	startedTogether bool
 }
 
 // Cadence is the timing of the readings that have the same name in one column.
@@ -77,7 +77,7 @@ func (p *Cadence) record(at time.Time, numbers []float64) {
 func (w *Watch) checkSharedRow(stream *column.Schema, col, device string, reading Cadence) {
 	if s := track(w, w.sharing, stream.Name+"."+col+" of "+device, Sharing{}); s != nil && s.See(reading) &&
 		w.shared[stream.Name] == "" {
-		if message := s.clash(stream.Fields, col); message != "" {
+		if message := s.describeClash(stream.Fields, col); message != "" {
 			w.shared[stream.Name] = fmt.Sprintf("`%s` (device `%s`): %s", stream.Name, prose.Clean(device, 100),
 				message)
 		}
@@ -95,11 +95,11 @@ func (s *Sharing) See(fresh Cadence) bool {
 	case name == s.first.Name:
 		s.first.record(at, numbers)
 		s.since++
-		if (s.first.regular == 0 && !s.together) || s.since > forgetAfter {
+		if (s.first.regular == 0 && !s.startedTogether) || s.since > forgetAfter {
 			s.other = Cadence{}
-			s.together = false
+			s.startedTogether = false
 		}
-	case s.together && name == s.other.Name && s.since > 0:
+	case s.startedTogether && name == s.other.Name && s.since > 0:
 		s.other.record(at, numbers)
 		s.since = 0
 		// Exact alternation suggests one device that changes its cell with each message.
@@ -109,7 +109,7 @@ func (s *Sharing) See(fresh Cadence) bool {
 	case starting && model.IsLongID(s.first.Name) && model.IsLongID(name):
 		s.other = fresh
 		s.since = 0
-		s.together = true
+		s.startedTogether = true
 	// Start over if the first name has no regular interval, or has stopped.
 	case s.first.regular == 0, at.Sub(s.first.At) > s.first.interval*5/4:
 		*s = Sharing{first: fresh}
@@ -125,9 +125,9 @@ func (s *Sharing) See(fresh Cadence) bool {
 	return false
 }
 
-// clash describes the number in which the two suspected devices differ most, or returns "" if they may be one device.
-// name is the column that holds their names. If those are IDs, any difference counts.
-func (s *Sharing) clash(fields []column.Field, name string) (message string) {
+// describeClash describes the number in which the two suspected devices differ most, or returns "" if they may be one
+// device. name is the column that holds their names. If those are IDs, any difference counts.
+func (s *Sharing) describeClash(fields []column.Field, name string) (message string) {
 	const noiseFactor, minDifference = 3, 3 * model.MinJump
 	a := &s.first
 	b := &s.other
@@ -143,7 +143,7 @@ func (s *Sharing) clash(fields []column.Field, name string) (message string) {
 		return ""
 	}
 
-	ids := s.together || (vocab.IsID(a.Name) && vocab.IsID(b.Name))
+	ids := s.startedTogether || (vocab.IsID(a.Name) && vocab.IsID(b.Name))
 	for i, f := range fields {
 		x, y := a.now[i], b.now[i]
 		far := math.Abs(x-y) / (math.Abs(x) + math.Abs(y))
@@ -161,8 +161,8 @@ func (s *Sharing) clash(fields []column.Field, name string) (message string) {
 	return message
 }
 
-// turns holds the latest values of one measurement of a row, since the row's strings last changed.
-type turns struct {
+// recentValues holds the latest values of one measurement of a row, since the row's strings last changed.
+type recentValues struct {
 	texts string
 	time  int64 // time of the last reading, in Unix nanoseconds
 	last  []float64
@@ -186,7 +186,7 @@ func (w *Watch) Nameless(stream *column.Schema, device, texts string, when int64
 		return
 	}
 
-	t := track(w, w.turns, stream.Name+" "+device, turns{})
+	t := track(w, w.turns, stream.Name+" "+device, recentValues{})
 	if t == nil {
 		return
 	}

@@ -19,8 +19,8 @@ type stateFormat struct {
 	Varies bool   // the device also sends numbers other than 0 and 1
 }
 
-// formOf classifies the notation of a state. It returns "" for other strings.
-func formOf(text string) string {
+// notationOf classifies the notation of a state. It returns "" for other strings.
+func notationOf(text string) string {
 	switch lower := strings.ToLower(text); {
 	case lower == "true", lower == "false":
 		return "true or false"
@@ -41,7 +41,7 @@ func formOf(text string) string {
 // checkStateFormat reports a device that changes its notation for states.
 func (w *Watch) checkStateFormat(stream, col, device, text string) {
 	who := stream + "." + col + " of " + device
-	form := formOf(text)
+	form := notationOf(text)
 	// Other numbers show that the column is not only a state, as with the position of a blind.
 	if was := w.Words[who]; was != nil && form == "" && !payload.NotNumber(text) {
 		was.Varies = true
@@ -62,7 +62,7 @@ func (w *Watch) checkStateFormat(stream, col, device, text string) {
 	}
 
 	switch was.Heard = w.Now; {
-	case form == formOf(was.Word):
+	case form == notationOf(was.Word):
 		was.Word = text
 		delete(w.Found.Changes, about)
 	case was.Varies:

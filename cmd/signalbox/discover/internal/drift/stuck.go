@@ -19,10 +19,10 @@ import (
 // much longer than ever before.
 const (
 	minTurns      = 10
-	flicker       = 2.5 // in units of motion.Step; a smaller reversal is noise in the last digit
+	noiseSteps    = 2.5 // in units of motion.Step; a smaller reversal is noise in the last digit
 	stuckFor      = time.Hour
 	stuckReadings = 30
-	stuckTimes    = 10
+	stuckFactor   = 10
 )
 
 const aboutStuck = "standstill of "
@@ -47,7 +47,7 @@ func (w *Watch) checkStuck(who, col string, v *series, x float64) {
 		step := min(math.Abs(x-v.Last), math.MaxFloat64)
 		m.Step = min(cmp.Or(m.Step, step), step)
 		if way != m.Way {
-			if m.Way != 0 && math.Abs(v.Last-m.Peak) > flicker*m.Step {
+			if m.Way != 0 && math.Abs(v.Last-m.Peak) > noiseSteps*m.Step {
 				m.Turns = min(m.Turns+1, minTurns)
 			}
 			m.Peak = v.Last
@@ -70,7 +70,7 @@ func (w *Watch) checkStuck(who, col string, v *series, x float64) {
 	}
 
 	m.Rest++
-	if m.Turns < minTurns || m.Rest < max(stuckReadings, stuckTimes*m.Longest) ||
+	if m.Turns < minTurns || m.Rest < max(stuckReadings, stuckFactor*m.Longest) ||
 		w.Now-m.Since < int64(stuckFor.Seconds()) {
 		return
 	}
@@ -93,26 +93,26 @@ const minSentinelStep = 10
 // sentinels, and protobuf decodes an absent field as 0.
 func (w *Watch) checkSentinelStep(name, who, col string, v *series, x float64) {
 	if x != v.Last {
-		v.fellFrom = 0
+		v.beforeStep = 0
 		if v.Calm >= CalmReadings && math.Abs(x-v.Last) >= minSentinelStep {
-			v.fellFrom = v.Last
+			v.beforeStep = v.Last
 		}
 		return
 	}
 
-	if v.fellFrom == 0 || v.Motion.Rest+1 != CalmReadings {
+	if v.beforeStep == 0 || v.Motion.Rest+1 != CalmReadings {
 		return
 	}
 
-	rescaled := v.From != 0 && v.pointMoved(col) // a new scale has its own notice
-	filtered := w.leavesOut(col, x) || (strings.Contains(w.sql, sql.QuoteName(col)+" <> 0") && x == 0)
+	rescaled := v.From != 0 && v.decimalPointMoved(col) // a new scale has its own notice
+	filtered := w.sqlFiltersOut(col, x) || (strings.Contains(w.sql, sql.QuoteName(col)+" <> 0") && x == 0)
 	if rescaled || filtered || vocab.NotProbe.MatchString(col) {
 		return
 	}
 
-	if v.isOutOfReach(col, x) {
+	if v.isImplausibleStep(col, x) {
 		w.note("no value of "+name, "column %s jumped from %[3]s to %[2]s, and stays there. Check the sensor. "+
-			"If %[2]s is an error code, %[4]s", describeSeries(who), prose.Number(x), prose.Number(v.fellFrom),
+			"If %[2]s is an error code, %[4]s", describeSeries(who), prose.Number(x), prose.Number(v.beforeStep),
 			w.Column(name).sentinelAdvice(col, x))
 	}
 }
@@ -120,8 +120,8 @@ func (w *Watch) checkSentinelStep(name, who, col string, v *series, x float64) {
 // maxOvenDegrees is a temperature above which few thermostats are set.
 const maxOvenDegrees = 300
 
-// isOutOfReach reports a value that a probe cannot reach in one step. Machine values may jump anywhere.
-func (v *series) isOutOfReach(col string, x float64) bool {
+// isImplausibleStep reports a value that a probe cannot reach in one step. Machine values may jump anywhere.
+func (v *series) isImplausibleStep(col string, x float64) bool {
 	const minSpike, spikeFactor = 3000, 10
 	thermal := vocab.Temperature.MatchString(col)
 	wet := vocab.Humidity.MatchString(col) && vocab.NamesQuantity(col)
@@ -137,14 +137,14 @@ func (v *series) isOutOfReach(col string, x float64) bool {
 		return false
 	case thermal:
 		extreme := x < -traits.FarDegrees || (x > maxOvenDegrees && !vocab.HotWord.MatchString(col))
-		return extreme && math.Abs(x-v.fellFrom) > traits.FarDegrees && !sameDegrees(x, v.fellFrom)
+		return extreme && math.Abs(x-v.beforeStep) > traits.FarDegrees && !sameDegrees(x, v.beforeStep)
 	case wet:
-		return x < 0 || (x > 100 && v.fellFrom <= 100)
+		return x < 0 || (x > 100 && v.beforeStep <= 100)
 	}
 
-	turnedNegative := probe && x < 0 && v.fellFrom > 0
+	turnedNegative := probe && x < 0 && v.beforeStep > 0
 	if turnedNegative && vocab.NeverNegative.MatchString(col) && !vocab.EitherSign.MatchString(col) {
 		return true
 	}
-	return math.Abs(x) > minSpike && math.Abs(x) > spikeFactor*math.Abs(v.fellFrom) && model.IsUsualNone(x)
+	return math.Abs(x) > minSpike && math.Abs(x) > spikeFactor*math.Abs(v.beforeStep) && model.IsUsualNone(x)
 }

@@ -29,19 +29,19 @@ const MaxWatched = 50_000
 type Watch struct {
 	Memory
 
-	decoder  *decode.Decoder
-	read     decode.Topics
-	mappings []decode.Mapping
-	Keys     map[string][]string
-	naming   map[string]bool // columns that hold measurement names, as stream.column
-	mixed    map[string]bool // columns that hold the values of all those measurements
-	sql      string          // the text of the folder's files
+	decoder      *decode.Decoder
+	mappedTopics decode.Topics
+	mappings     []decode.Mapping
+	Keys         map[string][]string
+	nameColumns  map[string]bool // columns that hold measurement names, as stream.column
+	valueColumns map[string]bool // columns that hold the values of all those measurements
+	sql          string          // the text of the folder's files
 
 	sharing    map[string]*Sharing
-	given      givenNames
+	given      assignedNames
 	topics     topicTracker
-	labels     map[string]*labels
-	turns      map[string]*turns
+	labels     map[string]*labelHistory
+	turns      map[string]*recentValues
 	clocks     map[string]*clockState
 	clockJumps map[string]*clockJump
 	ownTimes   map[string]bool // streams with clock: keep
@@ -56,9 +56,9 @@ type Watch struct {
 func NewWatch(files []ddl.File, mappings []decode.Mapping) *Watch {
 	w := &Watch{Memory: Memory{Columns: map[string]*columnState{}, Series: map[string]*series{},
 		Units: map[string]string{}, Words: map[string]*stateFormat{}},
-		sharing: map[string]*Sharing{}, labels: map[string]*labels{}, turns: map[string]*turns{},
+		sharing: map[string]*Sharing{}, labels: map[string]*labelHistory{}, turns: map[string]*recentValues{},
 		clocks: map[string]*clockState{}, steps: map[string]*degreeStep{}, shared: map[string]string{},
-		naming: map[string]bool{}, mixed: map[string]bool{}}
+		nameColumns: map[string]bool{}, valueColumns: map[string]bool{}}
 	w.Found.Scales = map[string]string{}
 	w.Found.Shared = w.shared
 	w.Found.Changes = map[string]string{}
@@ -72,25 +72,25 @@ func NewWatch(files []ddl.File, mappings []decode.Mapping) *Watch {
 		topics = append(topics, m.Topic)
 		w.ownTimes[m.Stream] = w.ownTimes[m.Stream] || m.Time.Clock == "keep"
 		for _, name := range traits.NameColumns(&m) {
-			w.naming[m.Stream+"."+name] = true
+			w.nameColumns[m.Stream+"."+name] = true
 		}
 
 		for _, c := range m.Columns {
 			if len(c.When) == 0 && traits.IsPivoted(&m, c.From) {
-				w.mixed[m.Stream+"."+c.Name] = true
+				w.valueColumns[m.Stream+"."+c.Name] = true
 			}
 			t := w.Column(m.Stream + "." + c.Name)
 			if how := model.Calculation(c); how != model.AsSent && !strings.Contains(t.Calculation, how) {
 				t.Calculation += how
 			}
-			t.mapped, t.noValue = model.Column{Column: c}, m.Format != "sparkplug" && c.Exponent == ""
+			t.mapped, t.supportsNoValue = model.Column{Column: c}, m.Format != "sparkplug" && c.Exponent == ""
 		}
 	}
 
 	// The agent and the core report errors in these files.
 	w.decoder, _ = decode.New(mappings)
-	w.given, w.renames = newGivenNames(mappings), renameCandidates(mappings)
-	w.read, _ = decode.ParseTopics(topics)
+	w.given, w.renames = newAssignedNames(mappings), renameCandidates(mappings)
+	w.mappedTopics, _ = decode.ParseTopics(topics)
 	w.Keys = model.StreamKeys(files)
 	for _, f := range files {
 		w.sql += f.Text
@@ -110,13 +110,13 @@ func (w *Watch) Column(name string) *columnState {
 // See checks the next messages.
 func (w *Watch) See(messages []recording.Message) {
 	for topic, list := range catalog.Descriptions(messages) {
-		if w.read.Has(topic) {
+		if w.mappedTopics.Has(topic) {
 			w.Descriptions(topic, list)
 		}
 	}
 
 	for _, m := range messages {
-		if w.decoder == nil || !w.read.Has(m.Topic) {
+		if w.decoder == nil || !w.mappedTopics.Has(m.Topic) {
 			continue
 		}
 
@@ -131,7 +131,7 @@ func (w *Watch) See(messages []recording.Message) {
 		// Discard the requests for Sparkplug births, which would pile up. The agent sends its own.
 		w.decoder.Requests()
 		for _, b := range w.decoder.Take() {
-			w.readings(&m, b)
+			w.checkReadings(&m, b)
 		}
 
 		w.checkSenders(&m)
@@ -170,7 +170,7 @@ func (w *Watch) Descriptions(topic string, list []catalog.Description) {
 	}
 }
 
-func (w *Watch) readings(m *recording.Message, b *column.Batch) {
+func (w *Watch) checkReadings(m *recording.Message, b *column.Batch) {
 	fields := b.Schema.Fields
 	key := w.Keys[strings.ToLower(b.Schema.Name)]
 	isKey := make([]bool, len(fields))
@@ -179,8 +179,8 @@ func (w *Watch) readings(m *recording.Message, b *column.Batch) {
 	numbered := make([]bool, len(fields))
 	for i, f := range fields {
 		isKey[i] = slices.ContainsFunc(key, func(k string) bool { return strings.EqualFold(k, f.Name) }) ||
-			w.naming[b.Schema.Name+"."+f.Name]
-		own := !isKey[i] && !w.mixed[b.Schema.Name+"."+f.Name]
+			w.nameColumns[b.Schema.Name+"."+f.Name]
+		own := !isKey[i] && !w.valueColumns[b.Schema.Name+"."+f.Name]
 		measures[i] = own && f.Type.Kind == column.Double && !vocab.NotAveraged.MatchString(vocab.OwnWords(f.Name))
 		names[i], numbered[i] = own && mayNameDevice(f), own && len(fields) <= model.MaxProperties && mayNumberDevice(f)
 	}
@@ -200,12 +200,12 @@ func (w *Watch) readings(m *recording.Message, b *column.Batch) {
 				numbers[i] = math.NaN()
 			}
 			switch {
-			case !isKey[i], v.Null && w.naming[b.Schema.Name+"."+f.Name]:
+			case !isKey[i], v.Null && w.nameColumns[b.Schema.Name+"."+f.Name]:
 			case v.Null:
 				missing = append(missing, f.Name)
 			case !isLevel(text.Of(f.Type, v), m.Topic):
 				device = device + " " + text.Of(f.Type, v)
-				named = named || !w.naming[b.Schema.Name+"."+f.Name]
+				named = named || !w.nameColumns[b.Schema.Name+"."+f.Name]
 			}
 		}
 

@@ -51,32 +51,32 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 	streams := model.DeclaredStreams(h.Files)
 	existing := slices.Collect(maps.Keys(streams))
 	a := &Addition{folder: h.Dir, edge: edge, Mappings: slices.Clone(h.Mappings)}
-	tables := slices.Clone(moves.tables)
+	drafts := slices.Clone(moves.drafts)
 
 	for _, r := range moves.renames {
-		if err := edge.change(r); err != nil {
+		if err := edge.applyRename(r); err != nil {
 			return nil, err
 		}
 		r.apply(a.Mappings)
 	}
 
-	for _, f := range found {
-		tables = append(tables, f.Drafts...)
-		f.Streams = slices.DeleteFunc(f.Streams, func(s *model.Stream) bool {
+	for _, plan := range found {
+		drafts = append(drafts, plan.Drafts...)
+		plan.Streams = slices.DeleteFunc(plan.Streams, func(s *model.Stream) bool {
 			return slices.Contains(existing, strings.ToLower(s.Name))
 		})
-		if len(f.Streams) == 0 {
+		if len(plan.Streams) == 0 {
 			continue // the plan's mappings only fill existing streams
 		}
 
-		for _, s := range f.Streams {
+		for _, s := range plan.Streams {
 			existing = append(existing, strings.ToLower(s.Name))
 		}
 
-		name := h.freeName(f.Streams[0].Name)
-		f.Group = name
-		a.files = append(a.files, name+".sql", f.PipelineSQL(), name+"-rules.yaml", f.RulesYAML())
-		for i, page := range splitPages(f) {
+		name := h.freeName(plan.Streams[0].Name)
+		plan.Group = name
+		a.files = append(a.files, name+".sql", plan.PipelineSQL(), name+"-rules.yaml", plan.RulesYAML())
+		for i, page := range splitPages(plan) {
 			if i > 0 {
 				name = h.freeName(page.Streams[0].Name)
 			}
@@ -90,10 +90,10 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 		}
 	}
 
-	slices.SortStableFunc(tables, func(x, y *model.Draft) int { return columns.CompareTopics(x.Levels, y.Levels) })
+	slices.SortStableFunc(drafts, func(x, y *model.Draft) int { return columns.CompareTopics(x.Levels, y.Levels) })
 	var lines []string
 	var places []int
-	for _, t := range tables {
+	for _, t := range drafts {
 		var b strings.Builder
 		render.WriteMapping(t, &b)
 		at := insertIndex(t.Mapping(), a.Mappings)
@@ -129,10 +129,10 @@ func (h Folder) freeName(stream string) string {
 
 // splitPages distributes streams over pages. A page has one threshold per column name, which an oven and a fridge
 // cannot share.
-func splitPages(f *infer.Plan) []*render.Input {
+func splitPages(plan *infer.Plan) []*render.Input {
 	out := []*render.Input{{}}
 	taken := map[string]bool{}
-	for _, s := range f.Streams {
+	for _, s := range plan.Streams {
 		main := s.MainValue()
 		if main != nil && taken[main.Name] {
 			out = append(out, &render.Input{Streams: []*model.Stream{s}})
@@ -168,8 +168,8 @@ func exists(folder, name string) bool {
 
 // Show prints what would change.
 func (a *Addition) Show(w io.Writer) {
-	if a.edge.shown != "" {
-		fmt.Fprintf(w, "\nChanges to %s:\n%s", filepath.Base(a.edge.path), a.edge.shown)
+	if a.edge.diff != "" {
+		fmt.Fprintf(w, "\nChanges to %s:\n%s", filepath.Base(a.edge.path), a.edge.diff)
 	}
 
 	var names []string
@@ -193,7 +193,7 @@ func (a *Addition) Show(w io.Writer) {
 
 // Write applies the change. edge.yaml is written last, because a running instance needs the streams first.
 func (a *Addition) Write() error {
-	if err := a.edge.unchanged(); err != nil {
+	if err := a.edge.checkUnchanged(); err != nil {
 		return err
 	}
 	for i := 0; i < len(a.files); i += 2 {
@@ -204,13 +204,13 @@ func (a *Addition) Write() error {
 	return a.edge.write()
 }
 
-var declared = regexp.MustCompile("(?i)\\bCREATE\\s+(?:OR\\s+\\w+\\s+)?(?:STREAMING\\s+TABLE|STREAM|TABLE)\\s+(?:IF\\s+NOT\\s+EXISTS\\s+)?[`\"]?([^\\s`\"(]+)")
+var createStatement = regexp.MustCompile("(?i)\\bCREATE\\s+(?:OR\\s+\\w+\\s+)?(?:STREAMING\\s+TABLE|STREAM|TABLE)\\s+(?:IF\\s+NOT\\s+EXISTS\\s+)?[`\"]?([^\\s`\"(]+)")
 
 // Declared lists the names that the folder's SQL files declare.
 func (h Folder) Declared() (out []string) {
 	for _, f := range h.Files {
 		if model.IsSQL(f) {
-			for _, m := range declared.FindAllStringSubmatch(f.Text, -1) {
+			for _, m := range createStatement.FindAllStringSubmatch(f.Text, -1) {
 				out = append(out, m[1])
 			}
 		}
@@ -228,19 +228,19 @@ type AddOptions struct {
 func sameMessageKind(x, y *decode.Mapping, key []decode.Column) bool {
 	return x.Stream == y.Stream && x.Rows == y.Rows && slices.ContainsFunc(x.Columns, func(c decode.Column) bool {
 		same := func(o decode.Column) bool { return strings.EqualFold(o.Name, c.Name) }
-		return ofPayload(c) && !slices.ContainsFunc(key, same) && slices.ContainsFunc(y.Columns, same)
+		return isFromPayload(c) && !slices.ContainsFunc(key, same) && slices.ContainsFunc(y.Columns, same)
 	})
 }
 
 // assignStream chooses a new field's stream: the one that already reads it from another topic, or else a new one,
 // ending in _more for known devices and _other for the rest. streams holds the new streams so far.
-func (h Folder) assignStream(a *infer.Pass, old *decode.Mapping, m *traits.NewField, samples []payload.Sample,
+func (h Folder) assignStream(pass *infer.Pass, old *decode.Mapping, m *traits.NewField, samples []payload.Sample,
 	keys map[string][]string, streams map[string]string) {
 	key := keyOfMapping(old, keys)
-	finds := func(c decode.Column) bool { finds, _ := tryColumn(m, c, old, samples, a.Now); return finds }
+	finds := func(c decode.Column) bool { finds, _ := tryColumn(m, c, old, samples, pass.Now); return finds }
 	// A topic that all devices share does not identify one, so the messages must also have the key.
 	if m.Known {
-		m.Known = len(key) == 0 || slices.ContainsFunc(key, ofTopic) || slices.ContainsFunc(key, finds)
+		m.Known = len(key) == 0 || slices.ContainsFunc(key, isFromTopic) || slices.ContainsFunc(key, finds)
 	}
 
 	suffix := "_more"
@@ -264,11 +264,11 @@ func (h Folder) assignStream(a *infer.Pass, old *decode.Mapping, m *traits.NewFi
 		c.Required, c.Type = false, cmp.Or(strings.ToUpper(c.Type), "STRING")
 		// A second mapping into the same stream would make two readings of each message.
 		if o.Stream == old.Stream {
-			a.Note(model.AlertCoverage, "", "stream `%s`: the field `%[3]s` is stored in column `%[2]s` for topic "+
+			pass.Note(model.AlertCoverage, "", "stream `%s`: the field `%[3]s` is stored in column `%[2]s` for topic "+
 				"`%[4]s`, but not for topic `%[5]s`, which now sends it too. If it is the same measurement, copy "+
 				"that column to the mapping of `%[5]s` in edge.yaml, so that your alerts see it",
 				old.Stream, c.Name, prose.Clean(m.From, 60), prose.Clean(o.Topic, 80), prose.Clean(old.Topic, 80))
-		} else if _, fits := tryColumn(m, c, old, samples, a.Now); fits &&
+		} else if _, fits := tryColumn(m, c, old, samples, pass.Now); fits &&
 			!strings.Contains(strings.TrimPrefix(o.Stream, vocab.Snake(old.Stream)), other) &&
 			slices.Equal(namesOf(key), namesOf(keyOfMapping(o, keys))) {
 			m.Stream = o.Stream
@@ -283,7 +283,7 @@ func (h Folder) assignStream(a *infer.Pass, old *decode.Mapping, m *traits.NewFi
 	}
 	kind := fmt.Sprint(old.Stream, suffix, old.Rows, first)
 	if streams[kind] == "" {
-		streams[kind] = a.Unique(strings.TrimSuffix(vocab.Snake(old.Stream), suffix) + suffix)
+		streams[kind] = pass.Unique(strings.TrimSuffix(vocab.Snake(old.Stream), suffix) + suffix)
 	}
 	m.Stream = streams[kind]
 }

@@ -22,7 +22,7 @@ type EdgeText struct {
 	path  string
 	Was   []byte
 	Lines []string // including line endings
-	shown string   // the diff, with - and + prefixes
+	diff  string   // the diff, with - and + prefixes
 }
 
 // readEdge reads edge.yaml and checks that it still has these mappings. It may have been edited while --add listened.
@@ -75,11 +75,11 @@ func (e *EdgeText) Insert(place int, mapping string) bool {
 	list := e.root().Get("mappings")
 	// The file may so far only say where the broker is.
 	if list == nil {
-		e.put(len(e.Lines), "\nmappings:\n"+mapping)
+		e.insertLines(len(e.Lines), "\nmappings:\n"+mapping)
 		return len(valueAt(e.root(), "mappings").List) == 1
 	}
 
-	ends, indent := e.items(list.Key.Line)
+	ends, indent := e.listItemEnds(list.Key.Line)
 	if len(ends) != len(list.Value.List)+1 || place >= len(ends) {
 		return false
 	}
@@ -88,13 +88,13 @@ func (e *EdgeText) Insert(place int, mapping string) bool {
 	for line := range strings.Lines(mapping) {
 		text += strings.Repeat(" ", indent) + strings.TrimPrefix(line, "  ")
 	}
-	e.put(ends[place], text)
+	e.insertLines(ends[place], text)
 	return len(valueAt(e.root(), "mappings").List) == len(ends)
 }
 
-// items returns the line numbers at which a list's key and each of its items end, and the list's indent. first is the
-// line of the key. A commented-out column stays with its mapping.
-func (e *EdgeText) items(first int) (ends []int, indent int) {
+// listItemEnds returns the line numbers at which a list's key and each of its items end, and the list's indent. first
+// is the line of the key. A commented-out column stays with its mapping.
+func (e *EdgeText) listItemEnds(first int) (ends []int, indent int) {
 	ends = []int{first}
 	indent = 2
 	for i := first; i < len(e.Lines); i++ {
@@ -121,8 +121,8 @@ func (e *EdgeText) items(first int) (ends []int, indent int) {
 	return ends, indent
 }
 
-// put inserts lines at an index, with the line endings that the file uses.
-func (e *EdgeText) put(at int, text string) {
+// insertLines inserts lines at an index, with the line endings that the file uses.
+func (e *EdgeText) insertLines(at int, text string) {
 	end := "\n"
 	if bytes.Contains(e.Was, []byte("\r\n")) {
 		end = "\r\n"
@@ -133,12 +133,12 @@ func (e *EdgeText) put(at int, text string) {
 
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
 		e.Lines = slices.Insert(e.Lines, at+i, line+end)
-		e.shown = e.shown + "+ " + line + "\n"
+		e.diff = e.diff + "+ " + line + "\n"
 	}
 }
 
-// change applies a rename, by giving its column the new path.
-func (e *EdgeText) change(r rename) error {
+// applyRename applies a rename, by giving its column the new path.
+func (e *EdgeText) applyRename(r rename) error {
 	// Go backwards, because an edit shifts the rest of its line.
 	for _, m := range slices.Backward(valueAt(e.root(), "mappings").List) {
 		m.StraightQuotes()
@@ -166,7 +166,7 @@ func (e *EdgeText) replace(value *yamlfile.Node, now string) bool {
 		"'" + strings.ReplaceAll(value.Text, "'", "''") + "'", value.Text} {
 		if before, after, ok := strings.Cut(line[start:], was); ok && strings.Trim(before, " :") == "" {
 			e.Lines[value.Line-1] = line[:start] + before + prose.Quote(now) + after
-			e.shown += "- " + strings.TrimRight(line, "\r\n") + "\n+ " +
+			e.diff += "- " + strings.TrimRight(line, "\r\n") + "\n+ " +
 				strings.TrimRight(e.Lines[value.Line-1], "\r\n") + "\n"
 			return true
 		}
@@ -188,8 +188,8 @@ func (e *EdgeText) write() error {
 	return atomicfile.Write(path, []byte(strings.Join(e.Lines, "")), info.Mode().Perm())
 }
 
-// unchanged returns an error if the file was modified since it was read.
-func (e *EdgeText) unchanged() error {
+// checkUnchanged returns an error if the file was modified since it was read.
+func (e *EdgeText) checkUnchanged() error {
 	now, err := os.ReadFile(e.path)
 	if err == nil && !bytes.Equal(now, e.Was) {
 		return e.conflict()

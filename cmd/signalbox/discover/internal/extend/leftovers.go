@@ -60,7 +60,7 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 
 	for _, f := range d.Faults(0) {
 		before := len(lost)
-		lost = slices.DeleteFunc(lost, func(l model.Loss) bool { return !f.Expected() && h.reads(&f, l.Key) })
+		lost = slices.DeleteFunc(lost, func(l model.Loss) bool { return !f.Expected() && h.faultReadsField(&f, l.Key) })
 		if len(f.Examples) == 0 { // without an example, no device is at fault
 			continue
 		}
@@ -109,8 +109,8 @@ func (h Folder) isUnexpectedDocument(m *recording.Message) bool {
 	})
 }
 
-// reads reports whether the fault's column reads the field key.
-func (h Folder) reads(f *decode.Fault, key string) bool {
+// faultReadsField reports whether the fault's column reads the field key.
+func (h Folder) faultReadsField(f *decode.Fault, key string) bool {
 	return slices.ContainsFunc(h.Mappings, func(m decode.Mapping) bool {
 		return m.Stream == f.Stream && slices.ContainsFunc(m.Columns, func(c decode.Column) bool {
 			return c.Name == f.Column && (strings.Contains(pathEnds.Replace(c.From)+" ", payload.PathStep(key)+" ") ||

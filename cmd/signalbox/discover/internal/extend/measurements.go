@@ -16,8 +16,8 @@ import (
 // if there are none.
 func (h Folder) Measurements(messages []recording.Message, opt infer.Options) (*infer.Plan, error) {
 	streams := model.DeclaredStreams(h.Files)
-	a := infer.NewPass(opt)
-	f := infer.NewPlan(infer.Options{Engine: opt.Engine})
+	pass := infer.NewPass(opt)
+	plan := infer.NewPlan(infer.Options{Engine: opt.Engine})
 
 	topics := map[string]bool{}
 	var used []recording.Message
@@ -31,7 +31,7 @@ func (h Folder) Measurements(messages []recording.Message, opt infer.Options) (*
 			&model.Draft{Group: &model.Group{Levels: model.LevelsOf(old.Topic),
 				Format: payload.Format{Name: "line_protocol"}}})
 		for j := range list {
-			s := a.Schema.Sample(&list[j])
+			s := pass.Schema.Sample(&list[j])
 			for name := range columns.Tags((&model.Draft{Group: &model.Group{Samples: []payload.Sample{s}}})) {
 				if streams[strings.ToLower(name)] == nil && !slices.Contains(h.LeftOut, name) {
 					t.Samples = append(t.Samples, s)
@@ -43,25 +43,25 @@ func (h Folder) Measurements(messages []recording.Message, opt infer.Options) (*
 		}
 
 		if len(t.Samples) > 0 {
-			f.Drafts = append(f.Drafts, t)
+			plan.Drafts = append(plan.Drafts, t)
 		}
 	}
-	if len(f.Drafts) == 0 {
+	if len(plan.Drafts) == 0 {
 		return nil, nil
 	}
 
-	f.Messages = len(used)
-	f.Topics = len(topics)
-	if err := f.Complete(a, used, opt.Now); err != nil {
+	plan.Messages = len(used)
+	plan.Topics = len(topics)
+	if err := plan.Complete(pass, used, opt.Now); err != nil {
 		return nil, err
 	}
 
-	f.Drafts, f.Guesses = nil, nil // the mappings already exist
-	f.Streams = slices.DeleteFunc(f.Streams, func(s *model.Stream) bool {
+	plan.Drafts, plan.Guesses = nil, nil // the mappings already exist
+	plan.Streams = slices.DeleteFunc(plan.Streams, func(s *model.Stream) bool {
 		return streams[strings.ToLower(s.Name)] != nil || slices.Contains(h.LeftOut, s.Name)
 	})
-	if len(f.Streams) == 0 {
+	if len(plan.Streams) == 0 {
 		return nil, nil
 	}
-	return f, nil
+	return plan, nil
 }

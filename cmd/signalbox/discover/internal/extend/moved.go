@@ -23,9 +23,9 @@ import (
 // Moves holds the changes to existing streams: mappings for devices that have moved to a new topic or format, and
 // fields that were renamed.
 type Moves struct {
-	tables  []*model.Draft
+	drafts  []*model.Draft
 	renames []rename
-	keys    []string        // suspected renamed keys and the fields that only occur with them; they get no stream
+	leftOut []string        // suspected renamed keys and the fields that only occur with them; they get no stream
 	decided map[string]bool // new topics already accepted or declined for an existing stream
 	Notes   []string
 }
@@ -33,28 +33,28 @@ type Moves struct {
 // With returns the folder with the moves applied.
 func (h Folder) With(m Moves) Folder {
 	h.Mappings = slices.Clone(h.Mappings)
-	h.LeftOut = slices.Concat(h.LeftOut, m.keys)
+	h.LeftOut = slices.Concat(h.LeftOut, m.leftOut)
 	for _, r := range m.renames {
 		r.apply(h.Mappings)
 	}
-	for _, t := range m.tables {
+	for _, t := range m.drafts {
 		h.Mappings = append(h.Mappings, t.Mapping())
 	}
 	return h
 }
 
 // Some reports whether any device has moved or any field was renamed.
-func (m Moves) Some() bool { return len(m.tables)+len(m.renames) > 0 }
+func (m Moves) Some() bool { return len(m.drafts)+len(m.renames) > 0 }
 
 // Moved finds moved devices in fresh and returns the remaining messages. heard holds the messages of mapped topics.
 func (h Folder) Moved(fresh, heard []recording.Message, opt AddOptions) (moves Moves, rest []recording.Message) {
 	before := h.byMapping(heard)
 	moves.decided = map[string]bool{}
 
-	rest = h.withLongerNames(&moves, fresh, heard)
+	rest = h.addSlashedNames(&moves, fresh, heard)
 	rest = h.addMoved(&moves, h.groupByPattern(rest, withVersion), slices.Clone(rest), before, opt)
-	rest = h.addRenamedTopics(&moves, h.groupByPattern(rest, withLastWord), slices.Clone(rest), before, opt)
-	rest = h.addMoved(&moves, h.groupByPattern(rest, withEnding), slices.Clone(rest), before, opt)
+	rest = h.addRenamedTopics(&moves, h.groupByPattern(rest, withRenamedLevel), slices.Clone(rest), before, opt)
+	rest = h.addMoved(&moves, h.groupByPattern(rest, withGenericSuffix), slices.Clone(rest), before, opt)
 	if behind := h.groupByPattern(rest, withGateway); len(behind) <= maxGateways {
 		rest = h.addMoved(&moves, behind, slices.Clone(rest), before, opt)
 	}
@@ -62,8 +62,8 @@ func (h Folder) Moved(fresh, heard []recording.Message, opt AddOptions) (moves M
 	quiet := opt.Options
 	quiet.Keys = nil
 	quiet.Pivots = nil
-	if f, err := infer.Infer(rest, quiet); err == nil { // the caller's inference on rest reports errors
-		rest = h.addMoved(&moves, f.Drafts, rest, before, opt)
+	if plan, err := infer.Infer(rest, quiet); err == nil { // the caller's inference on rest reports errors
+		rest = h.addMoved(&moves, plan.Drafts, rest, before, opt)
 	}
 	return moves, rest
 }
@@ -102,11 +102,11 @@ func withVersion(old []model.Level, topic []string) (out []model.Level) {
 	for i, part := range topic {
 		levels := slices.Clone(old)
 		switch {
-		case !version.MatchString(part):
+		case !versionLevel.MatchString(part):
 			continue
 		case len(topic) == len(old)+1:
 			levels = slices.Insert(levels, i, model.Level{Text: part})
-		case len(topic) == len(old) && version.MatchString(old[i].Text):
+		case len(topic) == len(old) && versionLevel.MatchString(old[i].Text):
 			levels[i].Text = part
 		default:
 			continue
@@ -134,8 +134,8 @@ func withGateway(old []model.Level, topic []string) []model.Level {
 	return nil
 }
 
-// withEnding fits a pattern to a topic by appending a generic level such as state, or returns nil.
-func withEnding(old []model.Level, topic []string) []model.Level {
+// withGenericSuffix fits a pattern to a topic by appending a generic level such as state, or returns nil.
+func withGenericSuffix(old []model.Level, topic []string) []model.Level {
 	last := topic[len(topic)-1]
 	generic := vocab.VagueLevel.MatchString(last) || vocab.NeutralLevel.MatchString(last)
 	levels := append(slices.Clone(old), model.Level{Text: last})
@@ -150,13 +150,13 @@ func fitsLevels(levels []model.Level, topic []string) bool {
 }
 
 // addMoved adds the drafts of moved devices and returns the other messages. before holds each old mapping's messages.
-func (h Folder) addMoved(moves *Moves, tables []*model.Draft, rest []recording.Message, before [][]recording.Message,
+func (h Folder) addMoved(moves *Moves, drafts []*model.Draft, rest []recording.Message, before [][]recording.Message,
 	opt AddOptions) []recording.Message {
 	own := map[string]bool{}
-	for _, t := range tables {
+	for _, t := range drafts {
 		topic := model.TopicPattern(t.Levels)
 		if moves.isDecided(t) ||
-			slices.ContainsFunc(tables, func(o *model.Draft) bool {
+			slices.ContainsFunc(drafts, func(o *model.Draft) bool {
 				return o != t && model.TopicPattern(o.Levels) == topic
 			}) {
 			continue
@@ -169,17 +169,17 @@ func (h Folder) addMoved(moves *Moves, tables []*model.Draft, rest []recording.M
 		}
 
 		old, now := best.Base, prose.Clean(model.TopicPattern(best.Levels), 80)
-		same := fmt.Sprintf("The new topic `%s` resembles the mapped topic `%s`%s", now, old.Topic,
+		intro := fmt.Sprintf("The new topic `%s` resembles the mapped topic `%s`%s", now, old.Topic,
 			best.TimeReason)
 		if one, other := h.concurrentTopics(moves, best, before); one != "" {
-			same = fmt.Sprintf("The new topic `%[3]s` resembles the mapped topic `%[4]s`%[5]s. But one ID is active "+
+			intro = fmt.Sprintf("The new topic `%[3]s` resembles the mapped topic `%[4]s`%[5]s. But one ID is active "+
 				"under both (`%[1]s` and `%[2]s`), so it may belong to two devices", prose.Clean(other, 80),
 				prose.Clean(one, 80), now, old.Topic,
 				best.TimeReason)
 		}
 
 		moves.markDecided(t)
-		if moves.confirmStream(same, old.Stream, sure, opt) {
+		if moves.confirmStream(intro, old.Stream, sure, opt) {
 			h.copyAll(moves, old, t, own, opt)
 		}
 	}
@@ -193,18 +193,18 @@ func (h Folder) bestCopy(moves *Moves, t *model.Draft, before [][]recording.Mess
 	topic := model.TopicPattern(t.Levels)
 	for i := range h.Mappings {
 		c := h.verifiedCopy(&h.Mappings[i], t, opt)
-		if c == nil || (isOneValue(c.Base) && lastWord(c.Base.Topic) != lastWord(topic)) {
+		if c == nil || (isOneValue(c.Base) && lastFixedLevel(c.Base.Topic) != lastFixedLevel(topic)) {
 			continue
 		}
 
 		both, _ := h.concurrentTopics(moves, c, before)
 		// A name that is active on both topics belongs to two devices if their kinds differ: oven/1 is not freezer/1.
-		if both != "" && !slices.Contains(wordsOf(topic), lastWord(c.Base.Topic)) {
+		if both != "" && !slices.Contains(fixedLevels(topic), lastFixedLevel(c.Base.Topic)) {
 			continue
 		}
 
 		c.TimeReason += scaleCaveat(c, c.Base, before[i], opt)
-		if keepsWords(c.Base.Topic, topic) &&
+		if sameExceptVersion(c.Base.Topic, topic) &&
 			c.TimeReason == "" && both == "" {
 			return c, true
 		}
@@ -222,7 +222,7 @@ func (h Folder) copyAll(moves *Moves, old *decode.Mapping, t *model.Draft, own m
 		if o := &h.Mappings[i]; o.Topic == old.Topic {
 			c := cmp.Or(h.verifiedCopy(o, t, opt), copyOf(o, t))
 			c.TimeReason = ""
-			moves.tables = append(moves.tables, c)
+			moves.drafts = append(moves.drafts, c)
 		}
 	}
 	for _, s := range t.Samples {
@@ -248,7 +248,7 @@ const maxGateways = 8
 // that level variable because a gateway such as gw2 looks like a device name.
 func byGateway(t *model.Draft) (out []*model.Draft) {
 	at := slices.IndexFunc(t.Levels, func(l model.Level) bool { return l.Variable })
-	if len(t.Levels)-len(wordsOf(model.TopicPattern(t.Levels))) < 2 || t.Levels[at].UserSet {
+	if len(t.Levels)-len(fixedLevels(model.TopicPattern(t.Levels))) < 2 || t.Levels[at].UserSet {
 		return nil
 	}
 
@@ -275,7 +275,7 @@ func byGateway(t *model.Draft) (out []*model.Draft) {
 }
 
 // confirmStream decides whether similar messages go into an existing stream, asking if necessary, and adds a note.
-func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions) bool {
+func (moves *Moves) confirmStream(intro, stream string, sure bool, opt AddOptions) bool {
 	switch {
 	case sure:
 	case opt.Ask == nil: // never merge unasked, because an oven may send the same fields as a freezer
@@ -283,18 +283,18 @@ func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions
 			fmt.Sprintf("%s. The readings go into a new stream, which your existing alerts do not cover. "+
 				"To merge them into stream `%s` instead: 1) undo the changes to %s and delete the new files, both "+
 				"listed below; 2) run discover --add in an interactive shell; 3) confirm the merge when asked",
-				same,
+				intro,
 				stream, model.EdgeFile))
 		return false
 	case !strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: store its readings in the existing stream "+
 		"`%s`, whose tables and alerts then cover them.\nno:  create a new stream for it.\nAdd it to the stream "+
 		"`%[2]s`?",
-		same, stream), "no")), "y"):
+		intro, stream), "no")), "y"):
 		return false
 	}
 
 	moves.Notes = append(moves.Notes,
-		fmt.Sprintf("%s. The readings go into the existing stream `%s`, whose tables and alerts cover them", same,
+		fmt.Sprintf("%s. The readings go into the existing stream `%s`, whose tables and alerts cover them", intro,
 			stream))
 	return true
 }
@@ -333,7 +333,7 @@ func copyOf(old *decode.Mapping, t *model.Draft) *model.Draft {
 // pinLevels turns variable levels into fixed ones if they are fixed in the old topic and constant in the messages, as a
 // new gateway's name is. names is the number of variable levels in the old topic.
 func pinLevels(t *model.Draft, levels, old []model.Level, names int) {
-	if len(levels) != len(old) || len(levels)-len(wordsOf(model.TopicPattern(levels))) <= names {
+	if len(levels) != len(old) || len(levels)-len(fixedLevels(model.TopicPattern(levels))) <= names {
 		return
 	}
 	for i, l := range levels {
@@ -363,7 +363,7 @@ func (h Folder) verifiedCopy(old *decode.Mapping, t *model.Draft, opt AddOptions
 		return nil
 	}
 
-	isUpdate := keepsWords(old.Topic, model.TopicPattern(t.Levels))
+	isUpdate := sameExceptVersion(old.Topic, model.TopicPattern(t.Levels))
 	isNewField := func(l model.Loss) bool {
 		return !slices.Contains(h.LeftOut, l.Key) && !h.hasPath(view{Mapping: old}, "$"+payload.PathStep(l.Key), " ")
 	}
@@ -375,7 +375,7 @@ func (h Folder) verifiedCopy(old *decode.Mapping, t *model.Draft, opt AddOptions
 	for i := range c.Columns {
 		if v := valuesOf(tried, i+1); v.Count > 0 {
 			c.Columns[i].Stats = v
-		} else if c.Columns[i].From != model.Emptied.From && ofPayload(c.Columns[i].Column) {
+		} else if c.Columns[i].From != model.Emptied.From && isFromPayload(c.Columns[i].Column) {
 			lacks = append(lacks, c.Columns[i].Name)
 		}
 	}
@@ -423,13 +423,13 @@ func differsInScale(size float64, v *payload.Stats) bool {
 	return nonZero && (size > minFactor*v.Magnitude() || minFactor*size < min(math.Abs(v.Min), math.Abs(v.Max)))
 }
 
-func lastWord(topic string) string {
-	words := slices.DeleteFunc(wordsOf(topic), vocab.GenericValue.MatchString)
+func lastFixedLevel(topic string) string {
+	words := slices.DeleteFunc(fixedLevels(topic), vocab.GenericValue.MatchString)
 	return strings.Join(words[max(0, len(words)-1):], "")
 }
 
-// wordsOf lists the fixed levels of a topic.
-func wordsOf(topic string) (out []string) {
+// fixedLevels lists the fixed levels of a topic.
+func fixedLevels(topic string) (out []string) {
 	for _, l := range model.LevelsOf(topic) {
 		if !l.Variable {
 			out = append(out, l.Text)
@@ -438,13 +438,13 @@ func wordsOf(topic string) (out []string) {
 	return out
 }
 
-var version = vocab.Compile(`^v\d[\d.]*$`)
+var versionLevel = vocab.Compile(`^v\d[\d.]*$`)
 
-// keepsWords reports topics whose fixed levels differ at most in a version. Any other difference may mean another site
-// or device type.
-func keepsWords(old, topic string) bool {
-	return slices.Equal(slices.DeleteFunc(wordsOf(old), version.MatchString),
-		slices.DeleteFunc(wordsOf(topic), version.MatchString))
+// sameExceptVersion reports topics whose fixed levels differ at most in a version. Any other difference may mean
+// another site or device type.
+func sameExceptVersion(old, topic string) bool {
+	return slices.Equal(slices.DeleteFunc(fixedLevels(old), versionLevel.MatchString),
+		slices.DeleteFunc(fixedLevels(topic), versionLevel.MatchString))
 }
 
 // concurrentTopics finds a device name that still sends on another topic after appearing on the new one: two devices,
@@ -476,7 +476,7 @@ func (h Folder) concurrentTopics(moves *Moves, t *model.Draft, before [][]record
 	for i := range h.Mappings {
 		look(&h.Mappings[i], model.LevelsOf(h.Mappings[i].Topic), before[i])
 	}
-	for _, o := range moves.tables {
+	for _, o := range moves.drafts {
 		look(o.Base, o.Levels, pivot.Messages(o))
 	}
 	return topic, other

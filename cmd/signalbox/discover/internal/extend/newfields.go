@@ -43,51 +43,53 @@ type Folder struct {
 // NewFields plans mappings for the fields that no column reads. It returns nil if there are none that it can add.
 func (h Folder) NewFields(messages []recording.Message, opt infer.Options) (*infer.Plan, error) {
 	keys := model.StreamKeys(h.Files)
-	a := infer.NewPass(opt)
-	f := infer.NewPlan(opt)
-	f.Rerun = func(next infer.Options) (*infer.Plan, error) { return h.newFieldsAgain(messages, opt, next) }
+	pass := infer.NewPass(opt)
+	plan := infer.NewPlan(opt)
+	plan.Rerun = func(next infer.Options) (*infer.Plan, error) { return h.newFieldsAgain(messages, opt, next) }
 
 	topics := map[string]bool{}
 	streams := map[string]string{}
 	var used []recording.Message
 	var unwanted []string // candidates for left_out
 	messages = catalog.ResolveSparkplug(messages)
-	a.Schema = trial.SchemaIn(h.Mappings, messages)
+	pass.Schema = trial.SchemaIn(h.Mappings, messages)
 	has := map[*recording.Message]bool{}
 	err := h.eachUnread(messages,
 		func(old view, list []recording.Message, samples []payload.Sample, fields []*traits.NewField) {
 			for _, m := range fields {
-				h.assignStream(a, old.Mapping, m, samples, keys, streams)
+				h.assignStream(pass, old.Mapping, m, samples, keys, streams)
 				if name := m.Names[len(m.Names)-1]; m.Known && !slices.Contains(unwanted, name) {
 					unwanted = append(unwanted, name)
 				}
 			}
 
-			tables := fieldDrafts(a, old.Mapping, keyOfMapping(old.Mapping, keys, traits.NameColumns(old.Mapping)...),
+			drafts := fieldDrafts(pass, old.Mapping,
+				keyOfMapping(old.Mapping, keys, traits.NameColumns(old.Mapping)...),
 				samples, fields)
-			for _, t := range tables {
+			for _, t := range drafts {
 				h.inheritWhere(t)
 			}
 
 			for j := range list {
-				if m := &list[j]; !has[m] && slices.ContainsFunc(tables, func(t *model.Draft) bool { return t.Has[m] }) {
+				if m := &list[j]; !has[m] && slices.ContainsFunc(drafts,
+					func(t *model.Draft) bool { return t.Has[m] }) {
 					used = append(used, *m)
 					topics[m.Topic] = true
 					has[m] = true
 				}
 			}
-			f.Drafts = append(f.Drafts, tables...)
+			plan.Drafts = append(plan.Drafts, drafts...)
 		})
 	if err != nil {
 		return nil, err
 	}
 
-	names, err := h.newNames(a, messages, keys)
+	names, err := h.newNames(pass, messages, keys)
 	if err != nil {
 		return nil, err
 	}
-	f.Drafts = append(f.Drafts, names...)
-	if len(f.Drafts) == 0 {
+	plan.Drafts = append(plan.Drafts, names...)
+	if len(plan.Drafts) == 0 {
 		return nil, nil
 	}
 
@@ -100,25 +102,25 @@ func (h Folder) NewFields(messages []recording.Message, opt infer.Options) (*inf
 	used = slices.Concat(slices.DeleteFunc(used, func(m recording.Message) bool { return fresh[m.Topic] }),
 		slices.DeleteFunc(slices.Clone(messages), func(m recording.Message) bool { return !fresh[m.Topic] }))
 
-	for _, t := range f.Drafts {
-		if key, said := opt.Keys[t.Stream]; said {
-			a.Keys[t.Stream] = key
+	for _, t := range plan.Drafts {
+		if key, isSet := opt.Keys[t.Stream]; isSet {
+			pass.Keys[t.Stream] = key
 		}
 	}
-	a.Settings = slices.DeleteFunc(slices.Clone(opt.Settings), func(s model.Setting) bool { return !f.Took(s) })
+	pass.Settings = slices.DeleteFunc(slices.Clone(opt.Settings), func(s model.Setting) bool { return !plan.Took(s) })
 
-	f.Messages = len(used)
-	f.Topics = len(topics)
-	err = f.Complete(a, used, opt.Now)
+	plan.Messages = len(used)
+	plan.Topics = len(topics)
+	err = plan.Complete(pass, used, opt.Now)
 
 	if len(unwanted) > 0 {
-		f.Findings.Note(model.UnnamedColumns, "", "these new fields will be stored: %[2]s. In later runs, --add "+
+		plan.Findings.Note(model.UnnamedColumns, "", "these new fields will be stored: %[2]s. In later runs, --add "+
 			"skips any field that you list under left_out in %[1]s",
 			model.EdgeFile, prose.Names(unwanted))
 	}
 
-	f.Losses, f.Guesses = nil, nil // the existing mappings read the rest and define the key
-	return f, err
+	plan.Losses, plan.Guesses = nil, nil // the existing mappings read the rest and define the key
+	return plan, err
 }
 
 // eachUnread visits each view of the messages with its unread fields.
@@ -138,7 +140,7 @@ func (h Folder) eachUnread(messages []recording.Message,
 		for _, v := range h.views(h.Mappings[i].Topic) {
 			// A new mapping reads its field in messages of all kinds, so each path is visited only once.
 			var taken []string
-			kinds, lists := h.kinds(v, v.withoutDocuments(list))
+			kinds, lists := h.splitByMapping(v, v.withoutDocuments(list))
 			for j, old := range kinds {
 				samples := samplesOf(old.Mapping, lists[j], schema)
 				fields := slices.DeleteFunc(h.unread(old, samples, lost), func(m *traits.NewField) bool {
@@ -154,9 +156,9 @@ func (h Folder) eachUnread(messages []recording.Message,
 	return nil
 }
 
-// kinds assigns each message of a view to the first mapping that reads it. Several kinds of devices may share a topic,
-// each with its own key.
-func (h Folder) kinds(v view, messages []recording.Message) (kinds []view, lists [][]recording.Message) {
+// splitByMapping assigns each message of a view to the first mapping that reads it. Several kinds of devices may share
+// a topic, each with its own key.
+func (h Folder) splitByMapping(v view, messages []recording.Message) (kinds []view, lists [][]recording.Message) {
 	d, _ := decode.New(h.Mappings) // validated by trial.Lost
 	kinds = []view{v}
 	lists = make([][]recording.Message, 1)
@@ -211,7 +213,7 @@ func (h Folder) byMapping(messages []recording.Message) [][]recording.Message {
 func keyOfMapping(old *decode.Mapping, keys map[string][]string, more ...string) (out []decode.Column) {
 	key := keys[strings.ToLower(old.Stream)]
 	for _, c := range old.Columns {
-		implicit := key == nil && ofTopic(c) && !isKey(traits.NameColumns(old), c)
+		implicit := key == nil && isFromTopic(c) && !isKey(traits.NameColumns(old), c)
 		if isKey(key, c) || isKey(more, c) || implicit {
 			c.Required = false
 			c.Type = cmp.Or(strings.ToUpper(c.Type), "STRING")
@@ -222,7 +224,7 @@ func keyOfMapping(old *decode.Mapping, keys map[string][]string, more ...string)
 }
 
 // fieldDrafts builds the mappings for new fields.
-func fieldDrafts(a *infer.Pass, old *decode.Mapping, keys []decode.Column, samples []payload.Sample,
+func fieldDrafts(pass *infer.Pass, old *decode.Mapping, keys []decode.Column, samples []payload.Sample,
 	fields []*traits.NewField) (out []*model.Draft) {
 	taken := []string{"time"}
 	for _, c := range keys {
@@ -243,7 +245,7 @@ func fieldDrafts(a *infer.Pass, old *decode.Mapping, keys []decode.Column, sampl
 		names := naming.ColumnNames(sources, taken)
 
 		// Old messages also have the payload key, and an array would not fit. A required column filters both out.
-		guard := slices.ContainsFunc(keys, ofPayload) ||
+		guard := slices.ContainsFunc(keys, isFromPayload) ||
 			slices.ContainsFunc(list, func(m *traits.NewField) bool { return m.Shaped })
 		together := map[string]*model.Draft{}
 		for i, m := range list {
@@ -264,9 +266,10 @@ func fieldDrafts(a *infer.Pass, old *decode.Mapping, keys []decode.Column, sampl
 			c := naming.NewColumn(t, m.Candidate, names[i])
 			if lack != "" {
 				c.Else, c.OnlyOn = lack, !c.AsJSON || vocab.AlarmText.MatchString(c.Name)
-				a.Note(model.StaleValue, stream, "stream `%s`: the field `%s` looks like an alarm, which is cleared "+
-					"whenever a message lacks the field. If your devices can omit it while the alarm is still "+
-					"active, delete `else` from its column in %s",
+				pass.Note(model.StaleValue, stream,
+					"stream `%s`: the field `%s` looks like an alarm, which is cleared "+
+						"whenever a message lacks the field. If your devices can omit it while the alarm is still "+
+						"active, delete `else` from its column in %s",
 					stream, c.Name, model.EdgeFile)
 			}
 			if m.Like != nil {
@@ -288,20 +291,20 @@ func fieldDrafts(a *infer.Pass, old *decode.Mapping, keys []decode.Column, sampl
 	slices.SortStableFunc(out, func(x, y *model.Draft) int { return cmp.Compare(x.Stream, y.Stream) })
 	for _, t := range out {
 		t.Samples = slices.DeleteFunc(slices.Clone(samples), func(s payload.Sample) bool { return !t.Has[s.Message] })
-		inheritKeys(a, t, keys)
+		inheritKeys(pass, t, keys)
 	}
 	return out
 }
 
 // inheritKeys adds the old key columns that a draft's messages have. It falls back to the time of receipt if they lack
 // the old timestamp.
-func inheritKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
+func inheritKeys(pass *infer.Pass, t *model.Draft, keys []decode.Column) {
 	m := t.Mapping()
 	m.Columns = slices.Concat(keys, m.Columns)
 	m.Time.Else = ""
-	key := slices.Clone(a.Keys[t.Stream])
+	key := slices.Clone(pass.Keys[t.Stream])
 
-	if tried, err := trial.Decode([]decode.Mapping{m}, pivot.Messages(t), a.Now, func(string) bool {
+	if tried, err := trial.Decode([]decode.Mapping{m}, pivot.Messages(t), pass.Now, func(string) bool {
 		return false
 	}, nil); err == nil { // the later trial run reports errors
 		if slices.ContainsFunc(tried.Faults, func(f decode.Fault) bool { return f.Reason == decode.NoTime }) {
@@ -310,7 +313,8 @@ func inheritKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
 		for i, c := range slices.Backward(keys) {
 			if v := valuesOf(tried, i+1); v.Count > 0 {
 				t.Columns = slices.Insert(t.Columns, 0,
-					model.Column{Column: c, Stats: v, Key: true, KeyFixed: true, UserKey: true, InTopic: ofTopic(c)})
+					model.Column{Column: c, Stats: v, Key: true, KeyFixed: true, UserKey: true,
+						InTopic: isFromTopic(c)})
 				key = append(key, c.Name)
 			}
 		}
@@ -321,7 +325,7 @@ func inheritKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
 		return
 	}
 	slices.Sort(key)
-	a.Keys[t.Stream] = slices.Compact(key)
+	pass.Keys[t.Stream] = slices.Compact(key)
 }
 
 // valuesOf returns the statistics of one column in the trial of a single mapping.
@@ -338,31 +342,31 @@ func valuesOf(t *model.Trial, column int) *payload.Stats {
 	return v
 }
 
-func ofTopic(c decode.Column) bool {
+func isFromTopic(c decode.Column) bool {
 	return strings.HasPrefix(c.From, "part({") || decode.OfLevels(c.From)
 }
 
-// ofPayload reports a column that is neither a constant nor read from the topic.
-func ofPayload(c decode.Column) bool { return c.From != "" && !ofTopic(c) }
+// isFromPayload reports a column that is neither a constant nor read from the topic.
+func isFromPayload(c decode.Column) bool { return c.From != "" && !isFromTopic(c) }
 
 // newFieldsAgain repeats NewFields with more overrides, and rejects those that it would ignore.
 func (h Folder) newFieldsAgain(messages []recording.Message, before, opt infer.Options) (*infer.Plan, error) {
-	f, err := h.NewFields(messages, opt)
+	plan, err := h.NewFields(messages, opt)
 	if err != nil {
 		return nil, err
 	}
 
-	for _, flag := range f.Overrides {
+	for _, flag := range plan.Overrides {
 		o := infer.ParseOverrides(flag)[0]
 		stream := o.Value[:max(0, strings.IndexAny(o.Value, ".="))]
-		applies := (o.Flag == "--key" || o.Flag == "--set") && slices.Contains(f.StreamNames(), stream)
+		applies := (o.Flag == "--key" || o.Flag == "--set") && slices.Contains(plan.StreamNames(), stream)
 		if !applies && !slices.Contains(before.AsFlags(), flag) {
 			return nil, errcode.Errorf(errcode.Invalid, "%s does not apply to new fields of an existing topic. "+
 				"Only --key and --set for stream %s do",
-				flag, strings.Join(f.StreamNames(), ", "))
+				flag, strings.Join(plan.StreamNames(), ", "))
 		}
 	}
-	return f, nil
+	return plan, nil
 }
 
 // inheritWhere restricts a draft of new fields to either the gateway's own messages or those of its devices.

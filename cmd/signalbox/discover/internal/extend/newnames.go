@@ -18,7 +18,7 @@ import (
 // A measurement name that no `when` selects is treated like an unread field: it gets a column in an additional stream.
 
 // newNames returns the drafts for such names.
-func (h Folder) newNames(a *infer.Pass, messages []recording.Message,
+func (h Folder) newNames(pass *infer.Pass, messages []recording.Message,
 	keys map[string][]string) (out []*model.Draft, err error) {
 	for i, list := range h.byMapping(messages) {
 		for j := i; j < len(h.Mappings) && len(list) > 0; j++ {
@@ -28,7 +28,7 @@ func (h Folder) newNames(a *infer.Pass, messages []recording.Message,
 				continue
 			}
 
-			t, err := h.draftForNames(a, old, list, namesOf(keyOfMapping(old, keys)))
+			t, err := h.draftForNames(pass, old, list, namesOf(keyOfMapping(old, keys)))
 			if err != nil {
 				return nil, err
 			}
@@ -62,10 +62,10 @@ func withoutWhen(old *decode.Mapping, messages []recording.Message) *model.Strea
 }
 
 // draftForNames returns a mapping for the measurement names that have no column yet, or nil.
-func (h Folder) draftForNames(a *infer.Pass, old *decode.Mapping, messages []recording.Message,
+func (h Folder) draftForNames(pass *infer.Pass, old *decode.Mapping, messages []recording.Message,
 	key []string) (*model.Draft, error) {
 	s := withoutWhen(old, messages)
-	e, err := pivot.AsWritten(s, a.Decode)
+	e, err := pivot.AsWritten(s, pass.Decode)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (h Folder) draftForNames(a *infer.Pass, old *decode.Mapping, messages []rec
 	var by, of []int
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		c.Stats, c.InTopic, c.Key = e.ValuesIn(i, pivot.AllRows(e)), ofTopic(c.Column),
+		c.Stats, c.InTopic, c.Key = e.ValuesIn(i, pivot.AllRows(e)), isFromTopic(c.Column),
 			slices.Contains(key, strings.ToLower(c.Name))
 		if slices.Contains(p.By, c.Name) {
 			by = append(by, i)
@@ -105,9 +105,9 @@ func (h Folder) draftForNames(a *infer.Pass, old *decode.Mapping, messages []rec
 	}
 
 	pivot.Widen(t, p, wide)
-	t.Stream = a.Unique(vocab.Snake(old.Stream) + "_more")
+	t.Stream = pass.Unique(vocab.Snake(old.Stream) + "_more")
 	t.Known = true
-	a.Keys[t.Stream] = s.Keys()
+	pass.Keys[t.Stream] = s.Keys()
 
 	var empty []string
 	for _, c := range old.Columns {
@@ -116,7 +116,7 @@ func (h Folder) draftForNames(a *infer.Pass, old *decode.Mapping, messages []rec
 		}
 	}
 	if len(empty) > 0 {
-		a.Note(model.AlertCoverage, t.Stream, "stream `%s`: no values arrived for the columns %s. The device may "+
+		pass.Note(model.AlertCoverage, t.Stream, "stream `%s`: no values arrived for the columns %s. The device may "+
 			"have renamed these measurements. The new names go to stream `%s`, which your existing alerts do not "+
 			"cover. To keep using the old column, put the new name in its `when` condition in %s. If the unit "+
 			"changed too, convert it there with `divide` and `plus`",

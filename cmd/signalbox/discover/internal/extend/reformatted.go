@@ -41,34 +41,35 @@ func (h Folder) Reformatted(moves Moves, heard []recording.Message,
 	for i, list := range h.byMapping(heard) {
 		old := &h.Mappings[i]
 		for _, other := range h.otherFormats(d, old.Topic, list) {
-			f, err := infer.Infer(other,
+			plan, err := infer.Infer(other,
 				infer.Options{Engine: opt.Engine, Zone: opt.Zone, Now: opt.Now, Schema: opt.Schema, Old: h.Mappings,
 					Taken: opt.Taken})
-			usable := err == nil && (slices.ContainsFunc(f.Drafts, hasReadings) || h.readsJSONAsText(old.Topic, &other[0]))
+			usable := err == nil && (slices.ContainsFunc(plan.Drafts, hasReadings) ||
+				h.readsJSONAsText(old.Topic, &other[0]))
 			isTaken := func(name string) bool { return slices.Contains(opt.Taken, name) }
-			if !usable || slices.ContainsFunc(f.StreamNames(), isTaken) {
+			if !usable || slices.ContainsFunc(plan.StreamNames(), isTaken) {
 				// Left reports these messages. Line protocol that is named like an existing stream is skipped, because
 				// it would enter that stream unnoticed.
 				continue
 			}
 
-			first := f.Drafts[0]
-			copies := h.recoded(old, first, list, opt)
+			first := plan.Drafts[0]
+			copies := h.copiesInNewFormat(old, first, list, opt)
 			t := mapToOldStream(first, old, keys[strings.ToLower(old.Stream)])
 			switch {
 			case copies != nil:
-				moves.confirmStream(sendsValuesOf(first, old), old.Stream, true, opt)
-				moves.tables = append(moves.tables, copies...)
-			case t == nil || len(f.Drafts) > 1:
+				moves.confirmStream(describeNewFormat(first, old), old.Stream, true, opt)
+				moves.drafts = append(moves.drafts, copies...)
+			case t == nil || len(plan.Drafts) > 1:
 				rest = append(rest, other...)
 				moves.Notes = append(moves.Notes,
 					fmt.Sprintf("Topic `%s` now sends a format that its mapping cannot read, so it gets a new "+
 						"stream. If the device used to send to an existing stream, that stream will report it as "+
 						"silent. To prevent that, run: signalbox retire STREAM DEVICE",
 						prose.Clean(other[0].Topic, 80)))
-			case moves.confirm(t, old, list, opt):
+			case moves.confirmReformatted(t, old, list, opt):
 				t.TimeReason = first.TimeReason
-				moves.tables = append(moves.tables, t)
+				moves.drafts = append(moves.drafts, t)
 			default:
 				rest = append(rest, other...)
 			}
@@ -91,8 +92,8 @@ func asFallback(t *model.Draft, old decode.Mapping) *decode.Mapping {
 	return &old
 }
 
-// recoded copies a topic's mappings if only the format changed. It returns nil if paths or scales differ too.
-func (h Folder) recoded(old *decode.Mapping, t *model.Draft, heard []recording.Message,
+// copiesInNewFormat copies a topic's mappings if only the format changed. It returns nil if paths or scales differ too.
+func (h Folder) copiesInNewFormat(old *decode.Mapping, t *model.Draft, heard []recording.Message,
 	opt AddOptions) (out []*model.Draft) {
 	if c := h.verifiedCopy(asFallback(t, *old), t, opt); c == nil || c.TimeReason+scaleCaveat(c, old, heard, opt) != "" {
 		return nil
@@ -106,7 +107,7 @@ func (h Folder) recoded(old *decode.Mapping, t *model.Draft, heard []recording.M
 	return out
 }
 
-func sendsValuesOf(t *model.Draft, old *decode.Mapping) string {
+func describeNewFormat(t *model.Draft, old *decode.Mapping) string {
 	return fmt.Sprintf("Topic `%s` now sends another format (%[3]s). The new messages resemble those of stream `%[2]s`",
 		prose.Clean(t.Samples[0].Topic, 80), old.Stream,
 		t.Mapping().Format)
@@ -223,7 +224,7 @@ func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Dr
 	measures := false
 	for _, c := range old.Columns {
 		c.Type = cmp.Or(strings.ToUpper(c.Type), "STRING")
-		if !ofPayload(c) {
+		if !isFromPayload(c) {
 			out.Columns = append(out.Columns, model.Column{Column: c, Stats: &payload.Stats{Count: 1}})
 			continue
 		}
@@ -315,8 +316,9 @@ func convertsTo(c model.Column, old decode.Column) bool {
 	return old.Kind() == column.String || (old.Kind() == column.BigInt && c.Stats.Integers)
 }
 
-// confirm decides whether an adapted draft goes into the old stream. heard holds all messages of its topic.
-func (moves *Moves) confirm(t *model.Draft, old *decode.Mapping, heard []recording.Message, opt AddOptions) bool {
+// confirmReformatted decides whether an adapted draft goes into the old stream. heard holds all messages of its topic.
+func (moves *Moves) confirmReformatted(t *model.Draft, old *decode.Mapping, heard []recording.Message,
+	opt AddOptions) bool {
 	tried, err := trial.Decode([]decode.Mapping{t.Mapping()}, pivot.Messages(t), opt.Now, func(string) bool {
 		return false
 	}, nil)
@@ -338,7 +340,7 @@ func (moves *Moves) confirm(t *model.Draft, old *decode.Mapping, heard []recordi
 	if t.TimeReason == "" { // no caveat, so t has all the old columns, in order
 		t.TimeReason = scaleCaveat(t, old, heard, opt)
 	}
-	return moves.confirmStream(sendsValuesOf(t, old)+t.TimeReason, t.Stream, t.TimeReason == "", opt)
+	return moves.confirmStream(describeNewFormat(t, old)+t.TimeReason, t.Stream, t.TimeReason == "", opt)
 }
 
 // withoutDocuments drops JSON and XML that a pairs or CSV mapping would misread, because they share its delimiters.

@@ -28,7 +28,7 @@ type rename struct{ topic, stream, column, was, now string }
 // oldColumn is a column with its mapping.
 type oldColumn struct {
 	*decode.Column
-	of *decode.Mapping
+	mapping *decode.Mapping
 }
 
 // Renamed finds new fields that may replace those of existing columns, and asks the user about each. Without a
@@ -40,15 +40,16 @@ func (h Folder) Renamed(moves Moves, messages []recording.Message, opt AddOption
 		func(old view, _ []recording.Message, samples []payload.Sample, fields []*traits.NewField) {
 			replaced := make([]oldColumn, len(fields))
 			for i, m := range fields {
-				replaced[i] = h.replaced(old, m, samples, fields)
+				replaced[i] = h.replacedColumn(old, m, samples, fields)
 			}
 
 			for i, m := range fields {
 				if at := replaced[i]; at.Column != nil && !slices.Contains(replaced[:i], at) &&
 					!slices.Contains(replaced[i+1:], at) {
 					// This is the only field that matches the column. If two match, both are treated as new.
-					key := isKey(slices.Concat(keys[strings.ToLower(at.of.Stream)], traits.NameColumns(at.of)), *at.Column)
-					moves.Ask(at.of, *at.Column, m, key, opt)
+					key := isKey(slices.Concat(keys[strings.ToLower(at.mapping.Stream)],
+						traits.NameColumns(at.mapping)), *at.Column)
+					moves.Ask(at.mapping, *at.Column, m, key, opt)
 					// Leave out the fields that only occur with a renamed key, because their device is unknown without
 					// it.
 					for _, o := range fields {
@@ -56,7 +57,7 @@ func (h Folder) Renamed(moves Moves, messages []recording.Message, opt AddOption
 							_, has := slices.BinarySearch(m.In, i)
 							return !has
 						}) {
-							moves.keys = append(moves.keys, o.Names[len(o.Names)-1])
+							moves.leftOut = append(moves.leftOut, o.Names[len(o.Names)-1])
 						}
 					}
 				}
@@ -67,7 +68,7 @@ func (h Folder) Renamed(moves Moves, messages []recording.Message, opt AddOption
 
 func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField, key bool, opt AddOptions) {
 	r := rename{old.Topic, old.Stream, c.Name, c.From, traits.WithPath(c, m.From)}
-	said := fmt.Sprintf("Messages on topic `%s` have a new field `%s` (e.g. %s), and lack the mapped field `%s`",
+	intro := fmt.Sprintf("Messages on topic `%s` have a new field `%s` (e.g. %s), and lack the mapped field `%s`",
 		prose.Clean(old.Topic,
 			80),
 		prose.Clean(m.From, 60),
@@ -80,7 +81,7 @@ func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField
 		}
 	}
 	all := prose.Columns(names)
-	same := sameAs(c)
+	same := mergeCondition(c)
 
 	switch {
 	case opt.Ask == nil:
@@ -91,23 +92,23 @@ func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField
 			then = ". Then run --add again, in case these devices have other new fields"
 		}
 		moves.Notes = append(moves.Notes,
-			fmt.Sprintf("%s. %s. If the new field has %s, let %s in %s read both, with from: %s%s", said, loss, same,
+			fmt.Sprintf("%s. %s. If the new field has %s, let %s in %s read both, with from: %s%s", intro, loss, same,
 				all, model.EdgeFile, prose.Quote(r.now), then))
-		moves.Notes = append(moves.Notes, emptiedAdvice(old, m)...)
+		moves.Notes = append(moves.Notes, sparkplugRenameAdvice(old, m)...)
 	case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: let %[3]s read both fields.\nno: "+
 		" store the new field separately, where the alerts of stream `%[4]s` do not see it.\nDoes the new field have "+
-		"%[2]s?", said,
+		"%[2]s?", intro,
 		same, all, old.Stream), "no")),
 		"y"):
 		for _, r.column = range names {
 			moves.rename(r)
 		}
-		moves.Notes = append(moves.Notes, emptiedAdvice(old, m)...)
+		moves.Notes = append(moves.Notes, sparkplugRenameAdvice(old, m)...)
 	}
 }
 
-// sameAs returns a phrase for the condition under which a new value may go into the column.
-func sameAs(c decode.Column) string {
+// mergeCondition returns a phrase for the condition under which a new value may go into the column.
+func mergeCondition(c decode.Column) string {
 	if c.UnitFrom != "" {
 		return "the same data under a new name, with its unit still in field " + prose.Clean(c.UnitFrom, 60)
 	}
@@ -123,7 +124,7 @@ func sameAs(c decode.Column) string {
 func (moves *Moves) rename(r rename) {
 	moves.renames = append(moves.renames, r)
 	// Also rename the column in the drafts that are not in the file yet.
-	for _, t := range moves.tables {
+	for _, t := range moves.drafts {
 		if i := slices.IndexFunc(t.Columns, func(o model.Column) bool { return o.Name == r.column }); i >= 0 &&
 			model.TopicPattern(t.Levels) == r.topic && t.Stream == r.stream {
 			t.Columns[i].From = r.now
@@ -135,10 +136,11 @@ func isKey(key []string, c decode.Column) bool {
 	return slices.ContainsFunc(key, func(k string) bool { return strings.EqualFold(k, c.Name) })
 }
 
-// replaced finds the column that a new field replaces, among those absent from its messages. It prefers a similar name.
-// Otherwise it takes the only absent column, if m is the only new field or, for a STRING column, the only new string.
-// Columns of the topic's other mappings match by name only.
-func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample, all []*traits.NewField) oldColumn {
+// replacedColumn finds the column that a new field replaces, among those absent from its messages. It prefers a similar
+// name. Otherwise it takes the only absent column, if m is the only new field or, for a STRING column, the only new
+// string. Columns of the topic's other mappings match by name only.
+func (h Folder) replacedColumn(old view, m *traits.NewField, samples []payload.Sample,
+	all []*traits.NewField) oldColumn {
 	has := map[string]bool{}
 	for _, i := range m.In {
 		h.notePaths(has, old, rowsWith(m, samples[i].Docs), m.From[:1])
@@ -169,7 +171,7 @@ func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample,
 			}
 
 			if m.IsCalledAs(c.Name, paths) {
-				if near := h.similarity(old, paths, has, samples) + sameWords(c.Name, m.Names); near > most {
+				if near := h.similarity(old, paths, has, samples) + nameBonus(c.Name, m.Names); near > most {
 					best = oldColumn{&o.Columns[i], o}
 					most = near
 				}
@@ -197,8 +199,8 @@ func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample,
 	return oldColumn{}
 }
 
-// sameWords returns 1 if a field and a column have the same name in snake case, else 0.
-func sameWords(column string, names []string) float64 {
+// nameBonus returns 1 if a field and a column have the same name in snake case, else 0.
+func nameBonus(column string, names []string) float64 {
 	if vocab.Snake(strings.Join(names, "_")) == vocab.Snake(column) {
 		return 1
 	}
@@ -262,8 +264,8 @@ func (r rename) apply(mappings []decode.Mapping) {
 	}
 }
 
-// emptiedAdvice returns the edit that a latest-value table needs when a Sparkplug metric gets a second name.
-func emptiedAdvice(old *decode.Mapping, m *traits.NewField) []string {
+// sparkplugRenameAdvice returns the edit that a latest-value table needs when a Sparkplug metric gets a second name.
+func sparkplugRenameAdvice(old *decode.Mapping, m *traits.NewField) []string {
 	name := render.MetricOf.FindStringSubmatch(m.From)
 	if old.Format != "sparkplug" || name == nil {
 		return nil

@@ -19,8 +19,8 @@ import (
 // An update may rename a single-value topic just like a field: shop/F02/temperature becomes shop/F02/temp. If the user
 // confirms, a copy of the old mapping fills the old column from it.
 
-// withLastWord fits a pattern to a topic by replacing its last meaningful level, or returns nil.
-func withLastWord(old []model.Level, topic []string) []model.Level {
+// withRenamedLevel fits a pattern to a topic by replacing its last meaningful level, or returns nil.
+func withRenamedLevel(old []model.Level, topic []string) []model.Level {
 	if len(topic) != len(old) {
 		return nil
 	}
@@ -42,14 +42,14 @@ func withLastWord(old []model.Level, topic []string) []model.Level {
 }
 
 // addRenamedTopics adds the drafts whose value belongs in an existing column, and returns the other messages.
-func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []recording.Message,
+func (h Folder) addRenamedTopics(moves *Moves, drafts []*model.Draft, rest []recording.Message,
 	before [][]recording.Message, opt AddOptions) []recording.Message {
 	own := map[string]bool{}
-	for _, t := range slices.DeleteFunc(slices.Clone(tables), moves.isDecided) {
+	for _, t := range slices.DeleteFunc(slices.Clone(drafts), moves.isDecided) {
 		c, value, alike := h.renamedTopic(moves, t, before, opt)
 		if c == nil ||
-			(!alike && slices.ContainsFunc(tables, func(o *model.Draft) bool {
-				return o != t && firstName(o) == firstName(t)
+			(!alike && slices.ContainsFunc(drafts, func(o *model.Draft) bool {
+				return o != t && firstDeviceName(o) == firstDeviceName(t)
 			})) {
 			// If a device has two new topics, neither is assumed to be a rename.
 			continue
@@ -57,8 +57,8 @@ func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []rec
 
 		moves.markDecided(t)
 		topic := prose.Clean(model.TopicPattern(t.Levels), 80)
-		same := sameAs(value.Column)
-		said := fmt.Sprintf("The new topic `%s` (e.g. %s) may be a new name for the mapped topic `%s`%s",
+		same := mergeCondition(value.Column)
+		intro := fmt.Sprintf("The new topic `%s` (e.g. %s) may be a new name for the mapped topic `%s`%s",
 			topic, prose.Clean(string(t.Samples[0].Payload), 30), c.Base.Topic, c.TimeReason)
 
 		switch {
@@ -67,13 +67,13 @@ func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []rec
 				fmt.Sprintf("%s. The topic gets a new stream, which the alerts of stream `%s` do not cover. "+
 					"If it has %s, merge it into the existing column `%s`: 1) undo the changes to %s and delete the "+
 					"new files, both listed below; 2) run discover --add in an interactive shell; 3) confirm the "+
-					"merge when asked", said,
+					"merge when asked", intro,
 					c.Stream, same,
 					value.Name, model.EdgeFile))
 		case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: store its values in the existing "+
 			"column `%[3]s`.\nno:  create a new stream, which the alerts of stream `%[4]s` do not cover.\nDoes it "+
 			"have %[2]s?",
-			said, same, value.Name, c.Stream), "no")),
+			intro, same, value.Name, c.Stream), "no")),
 			"y"):
 			moves.Notes = append(moves.Notes,
 				fmt.Sprintf("Values on topic `%s` go into the existing column `%s` of stream `%s`, whose tables and "+
@@ -90,14 +90,14 @@ func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []rec
 // It prefers a similar name, then the only column that other devices still fill with similar numbers.
 func (h Folder) renamedTopic(moves *Moves, t *model.Draft, before [][]recording.Message,
 	opt AddOptions) (_ *model.Draft, _ *model.Column, alike bool) {
-	word := &traits.NewField{Candidate: model.Candidate{Names: []string{lastWord(model.TopicPattern(t.Levels))}}}
+	word := &traits.NewField{Candidate: model.Candidate{Names: []string{lastFixedLevel(model.TopicPattern(t.Levels))}}}
 	var others []*model.Draft
 	var its *model.Column
 	for i := range h.Mappings {
 		old := &h.Mappings[i]
 		at := slices.IndexFunc(old.Columns, func(c decode.Column) bool { return c.From == "$" })
 		if at < 0 || old.Format != "text" ||
-			model.TopicFilter(withLastWord(model.LevelsOf(old.Topic), strings.Split(t.Samples[0].Topic, "/"))) !=
+			model.TopicFilter(withRenamedLevel(model.LevelsOf(old.Topic), strings.Split(t.Samples[0].Topic, "/"))) !=
 				model.TopicFilter(t.Levels) {
 			continue
 		}
@@ -114,7 +114,7 @@ func (h Folder) renamedTopic(moves *Moves, t *model.Draft, before [][]recording.
 
 		value := &c.Columns[at]
 		c.TimeReason += scaleCaveat(c, old, before[i], opt)
-		if word.IsCalledAs(value.Name, []string{lastWord(old.Topic)}) {
+		if word.IsCalledAs(value.Name, []string{lastFixedLevel(old.Topic)}) {
 			return c, value, true
 		}
 
@@ -132,7 +132,7 @@ func (h Folder) renamedTopic(moves *Moves, t *model.Draft, before [][]recording.
 	return others[0], its, false
 }
 
-func firstName(t *model.Draft) string { return check.NamesIn(t.Levels, t.Samples[0].Topic) }
+func firstDeviceName(t *model.Draft) string { return check.NamesIn(t.Levels, t.Samples[0].Topic) }
 
 // hasWords reports whether all payloads are non-numeric text. A STRING column would accept anything.
 func hasWords(t *model.Draft) bool {

@@ -64,15 +64,15 @@ type view struct {
 func (h Folder) views(topic string) (out []view) {
 	for i := range h.Mappings {
 		if m := &h.Mappings[i]; m.Topic == topic && !slices.ContainsFunc(out, func(v view) bool { return v.SameTurn(m) }) {
-			out = append(out, h.viewsBeside(m)...)
+			out = append(out, h.viewsOfSameMessages(m)...)
 		}
 	}
 	return out
 }
 
-// viewsBeside returns the views of the mappings that receive the same messages as first: one without rows, and one per
-// rows path.
-func (h Folder) viewsBeside(first *decode.Mapping) []view {
+// viewsOfSameMessages returns the views of the mappings that receive the same messages as first: one without rows, and
+// one per rows path.
+func (h Folder) viewsOfSameMessages(first *decode.Mapping) []view {
 	var out []view
 	whole := view{}
 	for i := range h.Mappings {
@@ -90,8 +90,9 @@ func (h Folder) viewsBeside(first *decode.Mapping) []view {
 	if whole.Mapping == nil {
 		m := *out[0].Mapping
 		m.Rows, m.Columns = "",
-			slices.DeleteFunc(slices.Clone(m.Columns), func(c decode.Column) bool { return inRow.MatchString(c.From) })
-		if inRow.MatchString(m.Time.From) || m.Time.Every != "" {
+			slices.DeleteFunc(slices.Clone(m.Columns),
+				func(c decode.Column) bool { return rowReference.MatchString(c.From) })
+		if rowReference.MatchString(m.Time.From) || m.Time.Every != "" {
 			m.Time = decode.Time{From: "received"}
 		}
 		whole.Mapping = &m
@@ -101,14 +102,14 @@ func (h Folder) viewsBeside(first *decode.Mapping) []view {
 }
 
 var (
-	beforeRows = vocab.Compile(`^\$?(\.\w+|\['[^']*'\])*`)
-	inRow      = vocab.Compile(`(^|[(\[ ])@`)
+	rowsPrefix   = vocab.Compile(`^\$?(\.\w+|\['[^']*'\])*`)
+	rowReference = vocab.Compile(`(^|[(\[ ])@`)
 )
 
 // rowsAround returns the rows paths of other views that enclose path.
 func (v view) rowsAround(path string) []string {
 	return slices.DeleteFunc(slices.Clone(v.otherRows), func(rows string) bool {
-		return !traits.IsWithin(path, beforeRows.FindStringSubmatch(rows)[0])
+		return !traits.IsWithin(path, rowsPrefix.FindStringSubmatch(rows)[0])
 	})
 }
 
@@ -132,7 +133,7 @@ func (h Folder) hasOwnMeasurement(b *column.Batch) bool {
 		}
 		for _, c := range m.Columns {
 			at := b.Schema.Ordinal(c.Name)
-			decoded := at >= 0 && ofPayload(c)
+			decoded := at >= 0 && isFromPayload(c)
 			if !decoded || isHousekeeping(c.Name) || vocab.KeyName.MatchString(c.Name) {
 				continue
 			}
@@ -206,7 +207,7 @@ func rowsIn(d *decode.Decoder, m *recording.Message) (out []decode.Value) {
 func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []*traits.NewField {
 	d, _ := decode.New(h.Mappings) // validated by trial.Lost
 	root := "$"
-	isUnmapped := h.unmappedTest(old)
+	isUnmapped := h.unmappedPredicate(old)
 	if old.Rows != "" {
 		root = "@"
 	}
@@ -295,9 +296,9 @@ func isPlainList(v decode.Value) bool {
 	})
 }
 
-// unmappedTest returns a predicate for numbers and booleans that no path reads. The trial misses their loss when some
-// column happens to have the same value.
-func (h Folder) unmappedTest(old view) func(v decode.Value, topic string) bool {
+// unmappedPredicate returns a predicate for numbers and booleans that no path reads. The trial misses their loss when
+// some column happens to have the same value.
+func (h Folder) unmappedPredicate(old view) func(v decode.Value, topic string) bool {
 	paths := ""
 	for _, m := range h.Mappings {
 		if model.TopicFilter(model.LevelsOf(m.Topic)) != model.TopicFilter(model.LevelsOf(old.Topic)) ||

@@ -17,11 +17,11 @@ import (
 // A Zigbee2MQTT device name may contain slashes, so that the existing mappings miss it. It gets copies of them, and
 // thereby the same streams and alerts as other devices.
 
-// withLongerNames adds these copies to moves, and returns the other messages.
-func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) (rest []recording.Message) {
+// addSlashedNames adds these copies to moves, and returns the other messages.
+func (h Folder) addSlashedNames(moves *Moves, fresh, heard []recording.Message) (rest []recording.Message) {
 	copies := map[string][]*model.Draft{} // by topic
 	for i := range fresh {
-		levels, at := longerName(&fresh[i])
+		levels, at := slashedNameLevels(&fresh[i])
 		topic := model.TopicFilter(levels)
 		if _, done := copies[topic]; !done && levels != nil {
 			copies[topic] = h.copiesFor(levels, at)
@@ -32,7 +32,7 @@ func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) 
 				copies[topic] = nil
 			}
 			for _, c := range copies[topic] {
-				moves.tables = append(moves.tables, c)
+				moves.drafts = append(moves.drafts, c)
 				moves.Notes = append(moves.Notes,
 					fmt.Sprintf("Readings on topic `%s` go into the existing stream `%s`, whose tables and alerts "+
 						"cover them",
@@ -50,9 +50,9 @@ func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) 
 	return rest
 }
 
-// longerName returns the topic levels for a device name with slashes, or nil. The name's last part is the variable
-// level at index at.
-func longerName(m *recording.Message) (levels []model.Level, at int) {
+// slashedNameLevels returns the topic levels for a device name with slashes, or nil. The name's last part is the
+// variable level at index at.
+func slashedNameLevels(m *recording.Message) (levels []model.Level, at int) {
 	parts := strings.Split(m.Topic, "/")
 	at = len(parts) - 1
 	if parts[at] == "availability" {
