@@ -149,16 +149,17 @@ func writeLastWillRule(s *model.Stream, b *strings.Builder, taken map[string]int
 			continue
 		}
 
+		alert := prose.Camel(vocab.Snake(s.Name)) + "Offline"
+		who := deviceLabel(s)
 		// Use coalesce, because the next reading may set the column to NULL.
-		alert, who, offline := prose.Camel(vocab.Snake(s.Name))+"Offline", deviceLabel(s),
-			"coalesce("+sql.QuoteName(c.Name)+" ILIKE 'offline', false)"
+		offline := "coalesce(" + sql.QuoteName(c.Name) + " ILIKE 'offline', false)"
 		first = false
 		if isLastWill(*c) {
 			offline = "NOT online"
 		} else if c.When != nil {
 			// The column belongs to one part of the device.
 			alert = traits.AlertName(s, c, "Offline", taken)
-			who = who + ": " + vocab.Snake(c.Name)
+			who += ": " + vocab.Snake(c.Name)
 		}
 
 		b.WriteString("\n      # Disabled, because it would also fire for sleeping devices. Uncomment this rule to " +

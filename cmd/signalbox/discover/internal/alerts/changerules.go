@@ -166,7 +166,8 @@ func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, 
 		}
 
 		if c.Stats.Count == c.Stats.Nulls {
-			when, oldValues = append(when, name+" IS NOT NULL"), append(oldValues, "no "+c.Name)
+			when = append(when, name+" IS NOT NULL")
+			oldValues = append(oldValues, "no "+c.Name)
 			continue
 		}
 		badNumber := c.Type != "STRING" && c.Type != "BOOLEAN" && payload.NotNumber(value)

@@ -24,7 +24,8 @@ func markWatched(s *model.Stream, e *model.Readings) {
 			maps.DeleteFunc(has, func(device int, _ bool) bool { return covered[device] })
 			if len(covered) == 0 ||
 				(len(has) > 0 && !vocab.PowerSupply.MatchString(c.Name)) {
-				rest.Columns, places = append(rest.Columns, c), append(places, i)
+				rest.Columns = append(rest.Columns, c)
+				places = append(places, i)
 			}
 		}
 

@@ -95,8 +95,12 @@ func findFlag(s *model.Stream, name vocab.Pattern) (i int, on string) {
 	if i < 0 {
 		return i, ""
 	}
-	return i, "coalesce(" + sql.QuoteName(s.Columns[i].Name) +
-		map[bool]string{false: " <> 0"}[s.Columns[i].Type == "BOOLEAN"] + ", true)"
+
+	flag := sql.QuoteName(s.Columns[i].Name)
+	if s.Columns[i].Type != "BOOLEAN" {
+		flag += " <> 0"
+	}
+	return i, "coalesce(" + flag + ", true)"
 }
 
 // writeDrivingSilenceRule writes the alert for a silent vehicle that was not parked. Part of the timeout is in "for",

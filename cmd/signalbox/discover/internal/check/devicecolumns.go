@@ -297,7 +297,8 @@ func numberedSeries(names []string) (first []string, covered int) {
 
 		if threePhase := vocab.PhasesTerm.MatchString(m[1]) && slices.Contains(names, m[1]+"3"+m[3]); !threePhase {
 			rest := m[1] + "*" + m[3]
-			numbers[rest], whole[rest] = append(numbers[rest], m[2]), append(whole[rest], name)
+			numbers[rest] = append(numbers[rest], m[2])
+			whole[rest] = append(whole[rest], name)
 			slices.Sort(numbers[rest])
 		}
 	}

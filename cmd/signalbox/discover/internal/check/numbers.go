@@ -65,7 +65,7 @@ func magnitudeJumps(s *model.Stream, e *model.Readings) (out []model.Finding) {
 					if kilo || (interior && rescaled) {
 						n++
 					}
-					n = n + 1
+					n++
 					message = fmt.Sprintf("stream `%s`: column `%s` jumps from %s to %s. Both values are stored as sent. "+
 						"Check whether the device changed its unit or dropped a decimal separator",
 						s.Name, c.Name, prose.Number(x), prose.Number(y))

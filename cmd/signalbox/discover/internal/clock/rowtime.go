@@ -228,9 +228,11 @@ func (ch *Chooser) spaceSeries(t *model.Draft, used []string) {
 			continue
 		// The timestamp can belong to the first value only if the whole series was then measured before it was sent.
 		case age > span-seriesSlackNanos && (named || age > max(span*minSpanShare, seriesSlackNanos)):
-			t.Time.Every, t.TimeReason, taken, other = t.Every, "each message has a series of samples; "+
-				"the first gets this timestamp, and the others are spaced evenly after it",
-				"first", "-"+t.Every
+			t.Time.Every = t.Every
+			t.TimeReason = "each message has a series of samples; " +
+				"the first gets this timestamp, and the others are spaced evenly after it"
+			taken = "first"
+			other = "-" + t.Every
 			if named || age < span*maxSpanShare+seriesSlackNanos {
 				continue
 			}
@@ -268,7 +270,9 @@ func addRowOffset(t *model.Draft) []string {
 			continue
 		}
 
-		t.Time.Plus, t.Time.Unit, t.TimeReason = s.From, cmp.Or(m[5], "s"), "each reading gets this timestamp plus "+
+		t.Time.Plus = s.From
+		t.Time.Unit = cmp.Or(m[5], "s")
+		t.TimeReason = "each reading gets this timestamp plus " +
 			"its own time offset"
 		if m[2] != "" {
 			t.Time.Plus = "-" + s.From
@@ -322,7 +326,8 @@ func (ch *Chooser) addFallbackTimes(t *model.Draft, list []timeField) {
 
 		best, _, _ := ch.eventTime(rest, t.Time.Zone)
 		c := &rest[max(0, slices.IndexFunc(rest, func(c timeField) bool { return c.path == best.From }))]
-		paths, lack = append(paths, c.path), slices.DeleteFunc(lack, func(s payload.Sample) bool { return has(c, &s) })
+		paths = append(paths, c.path)
+		lack = slices.DeleteFunc(lack, func(s payload.Sample) bool { return has(c, &s) })
 	}
 
 	if len(paths) > 1 {

@@ -335,7 +335,7 @@ func timeFromParts(list []timeField, first int, year string) *timeField {
 		}
 
 		c.parts = append(c.parts, &list[at])
-		c.format = c.format + letter
+		c.format += letter
 		if letter != part.letter {
 			break
 		}
@@ -638,7 +638,7 @@ func (c *timeField) tryFormat(format string) (s timeEstimate) {
 			continue
 		}
 
-		good = good + 1
+		good++
 		unit = cmp.Or(unit, u)
 		switch off := time.Unix(0, ns).Sub(m.Received); {
 		case m.Received.IsZero():

@@ -97,7 +97,7 @@ func nameByLabels(t *model.Draft) {
 		if s.Stats.ColumnType("") == "DOUBLE" {
 			if follows || (!word.Stats.AreUnits() && len(word.Stats.Distinct[0]) > 1) {
 				named = append(named, i)
-				numbers = numbers + 1
+				numbers++
 			}
 		} else if follows && (numbers > 1 || hasLabelValuePairs(t)) {
 			named = append(named, i)

@@ -47,7 +47,8 @@ func joinDepths(list []*model.Draft) {
 			key := o.Columns[0]
 			addNames(t, key.Stats, from, to)
 			key.From = model.TopicPattern(t.Levels[from:to])
-			t.Stream, t.Columns = o.Stream, append([]model.Column{key}, payloadColumns(t)...)
+			t.Stream = o.Stream
+			t.Columns = append([]model.Column{key}, payloadColumns(t)...)
 		}
 	}
 }

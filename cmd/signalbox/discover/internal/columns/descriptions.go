@@ -231,7 +231,7 @@ func namesByID(t *model.Draft) map[string]string {
 			return nil
 		case have == "":
 			names[id] = name
-			ids[name] = ids[name] + 1
+			ids[name]++
 		}
 	}
 

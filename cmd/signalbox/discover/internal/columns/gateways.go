@@ -56,7 +56,8 @@ func splitByField(g *model.Group, key *payload.Field) []*model.Group {
 			continue
 		}
 		several = several || cmp.Or(names[s.Topic], name) != name
-		names[s.Topic], with.Samples = name, append(with.Samples, s)
+		names[s.Topic] = name
+		with.Samples = append(with.Samples, s)
 	}
 
 	// If no topic has several values of the field, the topic may name the device, or the field may be an event ID.

@@ -126,7 +126,9 @@ func (dr *drafter) chooseDecimalMark(stream string, c *model.Column, all []model
 		model.Setting{Stream: stream, Column: c.Name, Key: "decimal", Value: opposite})
 
 	if separatesThousands {
-		c.Decimal, c.Stats.Min, c.Stats.Max = other, math.Inf(1), math.Inf(-1)
+		c.Decimal = other
+		c.Stats.Min = math.Inf(1)
+		c.Stats.Max = math.Inf(-1)
 		for _, text := range c.Stats.Distinct {
 			if f, ok := c.Stats.ParseInUnit(text, other); ok {
 				c.Stats.Min = min(c.Stats.Min, f)

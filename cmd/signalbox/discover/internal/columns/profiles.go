@@ -94,6 +94,10 @@ func applyValueProfile(f catalog.ValueProfile, s *model.Candidate, place int) bo
 	if f.Name != "" {
 		s.Names = []string{f.Name}
 	}
-	s.Unit, s.Divide, s.Plus, s.Codes, s.Stats.Sentinel = f.Unit, cmp.Or(f.Divide, 1), f.Plus, f.Codes, f.NoValue
+	s.Unit = f.Unit
+	s.Divide = cmp.Or(f.Divide, 1)
+	s.Plus = f.Plus
+	s.Codes = f.Codes
+	s.Stats.Sentinel = f.NoValue
 	return true
 }

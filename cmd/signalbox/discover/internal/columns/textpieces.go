@@ -143,8 +143,8 @@ func (l *textLayout) pattern(at int) string {
 	behind := separator(at + 1)
 	end := at + 1
 	if end < last && (behind == "" || l.isUnit(end)) {
-		behind = behind + literal(end) + separator(end+1)
-		end = end + 1
+		behind += literal(end) + separator(end+1)
+		end++
 	}
 	// Match all later positions, so that a missing value does not shift the others.
 	for ; end < last && !l.hasLabel(at); end++ {
@@ -329,7 +329,8 @@ func (l *textLayout) sources(text model.Candidate) (out []model.Candidate) {
 		}
 
 		timestamped := text.From == "$" && vocab.UnixTime.MatchString(l.pieces[0][at].Text)
-		out, measures = append(out, s), measures || l.isMeasurement(at, text.Stats.Count) || timestamped
+		out = append(out, s)
+		measures = measures || l.isMeasurement(at, text.Stats.Count) || timestamped
 	}
 
 	// The first unnamed piece keeps the field's name, unless it is one of several plain numbers.
@@ -370,7 +371,11 @@ func telegramSources(text model.Candidate) (out []model.Candidate) {
 	}
 
 	for _, m := range registerLine.FindAllStringSubmatch(text.Stats.Richest(), vocab.MaxColumns) {
-		pattern := "* " + m[1] + map[bool]string{true: "(*)"}[m[3] != ""] + "({})*"
+		pattern := "* " + m[1]
+		if m[3] != "" { // skip the time before the value
+			pattern += "(*)"
+		}
+		pattern += "({})*"
 		if strings.HasPrefix(text.Stats.Richest(), m[0]) { // the telegram has no header line
 			pattern = strings.TrimPrefix(pattern, "* ")
 		}

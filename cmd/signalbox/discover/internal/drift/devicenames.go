@@ -92,8 +92,8 @@ func (w *Watch) matchClearedTopic(m *recording.Message) {
 		return
 	}
 	if names := w.changedKeys(same[0].topic, m); len(names) > 0 {
-		h.names, h.cleared = append(h.names, names...),
-			slices.DeleteFunc(h.cleared, func(c emptiedTopic) bool { return c == same[0] })
+		h.names = append(h.names, names...)
+		h.cleared = slices.DeleteFunc(h.cleared, func(c emptiedTopic) bool { return c == same[0] })
 		delete(h.last, same[0].topic) // the device may get its old name back
 	}
 }
@@ -178,7 +178,7 @@ func newAssignedNames(mappings []decode.Mapping) assignedNames {
 		m := &mappings[i]
 		for _, c := range m.Columns {
 			if len(c.Names) > 0 {
-				c.Name = c.Name + rawSuffix
+				c.Name += rawSuffix
 				c.Names = nil
 				m.Columns = append(slices.Clone(m.Columns), c)
 				some = true
@@ -215,7 +215,8 @@ func (w *Watch) checkSenders(m *recording.Message) {
 
 			var sent, called []string
 			for _, key := range w.Keys[strings.ToLower(stream)] {
-				sent, called = append(sent, cmp.Or(cell(key+rawSuffix), cell(key))), append(called, cell(key))
+				sent = append(sent, cmp.Or(cell(key+rawSuffix), cell(key)))
+				called = append(called, cell(key))
 			}
 
 			filled := ""

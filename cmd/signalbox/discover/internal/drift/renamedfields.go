@@ -48,7 +48,8 @@ func renameCandidates(mappings []decode.Mapping) map[string][]renamedColumn {
 	slices.SortStableFunc(all, func(a, b renamedColumn) int { return a.nameDistance() - b.nameDistance() })
 	out := map[string][]renamedColumn{}
 	for _, t := range all {
-		out[t.old], out[t.later] = append(out[t.old], t), append(out[t.later], t)
+		out[t.old] = append(out[t.old], t)
+		out[t.later] = append(out[t.later], t)
 	}
 	return out
 }

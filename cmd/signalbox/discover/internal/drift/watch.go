@@ -204,7 +204,7 @@ func (w *Watch) checkReadings(m *recording.Message, b *column.Batch) {
 			case v.Null:
 				missing = append(missing, f.Name)
 			case !isLevel(text.Of(f.Type, v), m.Topic):
-				device = device + " " + text.Of(f.Type, v)
+				device += " " + text.Of(f.Type, v)
 				named = named || !w.nameColumns[b.Schema.Name+"."+f.Name]
 			}
 		}

@@ -97,8 +97,9 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 		var b strings.Builder
 		render.WriteMapping(t, &b)
 		at := insertIndex(t.Mapping(), a.Mappings)
-		lines, places, a.Mappings = append(lines, b.String()), append(places, at),
-			slices.Insert(a.Mappings, at, t.Mapping())
+		lines = append(lines, b.String())
+		places = append(places, at)
+		a.Mappings = slices.Insert(a.Mappings, at, t.Mapping())
 	}
 
 	if _, err := decode.New(a.Mappings); err != nil {

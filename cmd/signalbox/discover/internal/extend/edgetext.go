@@ -133,7 +133,7 @@ func (e *EdgeText) insertLines(at int, text string) {
 
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
 		e.Lines = slices.Insert(e.Lines, at+i, line+end)
-		e.diff = e.diff + "+ " + line + "\n"
+		e.diff += "+ " + line + "\n"
 	}
 }
 

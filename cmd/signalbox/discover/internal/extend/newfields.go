@@ -260,7 +260,8 @@ func fieldDrafts(pass *infer.Pass, old *decode.Mapping, keys []decode.Column, sa
 				t = &model.Draft{Group: &model.Group{Levels: model.LevelsOf(old.Topic), Format: samples[0].Format},
 					Stream: stream, Rows: old.Rows, Time: old.Time,
 					Addition: model.Addition{Base: old, Known: m.Known, Has: map[*recording.Message]bool{}}}
-				together[with], out = t, append(out, t)
+				together[with] = t
+				out = append(out, t)
 			}
 
 			c := naming.NewColumn(t, m.Candidate, names[i])

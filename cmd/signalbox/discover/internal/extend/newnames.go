@@ -74,8 +74,9 @@ func (h Folder) draftForNames(pass *infer.Pass, old *decode.Mapping, messages []
 	var by, of []int
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		c.Stats, c.InTopic, c.Key = e.ValuesIn(i, pivot.AllRows(e)), isFromTopic(c.Column),
-			slices.Contains(key, strings.ToLower(c.Name))
+		c.Stats = e.ValuesIn(i, pivot.AllRows(e))
+		c.InTopic = isFromTopic(c.Column)
+		c.Key = slices.Contains(key, strings.ToLower(c.Name))
 		if slices.Contains(p.By, c.Name) {
 			by = append(by, i)
 		} else if traits.IsPivoted(old, c.From) {

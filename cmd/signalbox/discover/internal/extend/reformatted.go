@@ -255,7 +255,8 @@ func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Dr
 		if !isKey(key, c) && (c.From == "$" || !isHousekeeping(c.Name)) {
 			measures = true
 		}
-		out.Columns, free = append(out.Columns, now), slices.Delete(free, at, at+1)
+		out.Columns = append(out.Columns, now)
+		free = slices.Delete(free, at, at+1)
 	}
 
 	if !measures || slices.ContainsFunc(free, func(c model.Column) bool { return c.Key && len(c.Stats.Distinct) > 1 }) {

@@ -89,9 +89,9 @@ func (h Folder) viewsOfSameMessages(first *decode.Mapping) []view {
 	// If all mappings have rows, derive the whole view from the columns outside the rows.
 	if whole.Mapping == nil {
 		m := *out[0].Mapping
-		m.Rows, m.Columns = "",
-			slices.DeleteFunc(slices.Clone(m.Columns),
-				func(c decode.Column) bool { return rowReference.MatchString(c.From) })
+		m.Rows = ""
+		m.Columns = slices.DeleteFunc(slices.Clone(m.Columns),
+			func(c decode.Column) bool { return rowReference.MatchString(c.From) })
 		if rowReference.MatchString(m.Time.From) || m.Time.Every != "" {
 			m.Time = decode.Time{From: "received"}
 		}
@@ -227,7 +227,8 @@ func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []
 			if m == nil {
 				m = &traits.NewField{Candidate: model.Candidate{From: path, Names: names, Stats: &payload.Stats{},
 					Owner: &payload.Field{}, Text: v.Kind == decode.Array}}
-				byPath[path], all = m, append(all, m)
+				byPath[path] = m
+				all = append(all, m)
 			}
 			m.Stats.Add(v, s.At)
 			if v.Kind != decode.Null {

@@ -337,7 +337,7 @@ func findHeadings(around []*payload.Field, n, total int) (from string, names *pa
 		at := path + "[@]"
 		if name := item.Index["name"]; name != nil && vocab.StrictHeadings.MatchString(vocab.Snake(f.Key)) {
 			item = name
-			at = at + ".name"
+			at += ".name"
 		}
 
 		least, most := f.Lengths()

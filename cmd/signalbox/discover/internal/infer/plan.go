@@ -183,7 +183,9 @@ func withoutDuplicates(messages []recording.Message) (out []recording.Message) {
 		if sameBurst && (before[sender] == key[1] || len(m.Payload) > maxShortPayload) {
 			continue
 		}
-		last[key], before[sender], out = m.At, key[1], append(out, m)
+		last[key] = m.At
+		before[sender] = key[1]
+		out = append(out, m)
 	}
 	return out
 }

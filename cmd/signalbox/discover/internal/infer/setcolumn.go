@@ -281,8 +281,11 @@ func (pass *Pass) applyConversion(t *model.Draft, c *model.Column, s model.Setti
 		rest.NoValue = append(slices.Clone(c.NoValue), s.Value)
 		if v, err := pass.rawValues(t, rest); err == nil && v.Count > 0 {
 			as := naming.NewColumn(t, model.Candidate{From: c.From, Names: []string{c.Name}, Stats: v}, c.Name)
-			c.Type, c.Unit, c.Units, c.Decimal, c.DisplayUnit = as.Type, as.Unit, as.Units, as.Decimal,
-				cmp.Or(c.DisplayUnit, as.DisplayUnit)
+			c.Type = as.Type
+			c.Unit = as.Unit
+			c.Units = as.Units
+			c.Decimal = as.Decimal
+			c.DisplayUnit = cmp.Or(c.DisplayUnit, as.DisplayUnit)
 		}
 	}
 
@@ -425,7 +428,9 @@ func resolveRegisters(t *model.Draft, from string) (string, error) {
 				"$.values[1], float32)", c.Name)
 		}
 
-		args[i], c.Explained, c.Split = " "+c.From, true, true
+		args[i] = " " + c.From
+		c.Explained = true
+		c.Split = true
 	}
 
 	return "registers(" + strings.TrimSpace(strings.Join(args, ",")), nil

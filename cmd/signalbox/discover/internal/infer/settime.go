@@ -51,8 +51,9 @@ func (pass *Pass) setTime(drafts []*model.Draft) error {
 				*value = ""
 			}
 		}
-		p.Time.From, p.Time.Plus, p.Time.Every = p.from, expandColumnNames(p.Draft, p.Time.Plus),
-			expandColumnNames(p.Draft, p.Time.Every)
+		p.Time.From = p.from
+		p.Time.Plus = expandColumnNames(p.Draft, p.Time.Plus)
+		p.Time.Every = expandColumnNames(p.Draft, p.Time.Every)
 		if p.stats != nil && p.Time.Plus == "" {
 			p.Time = pass.Clock.CompleteTime(p.Stream, p.Time, p.stats, zone)
 		}

@@ -47,7 +47,10 @@ var columnSetters = map[string]func(c *decode.Column, value string) error{
 	"bits":    func(c *decode.Column, v string) error { c.Bits = v; return nil },
 	"decimal": func(c *decode.Column, v string) error { c.Decimal = v; return nil },
 	"else": func(c *decode.Column, v string) error {
-		c.Else = map[bool]string{false: v}[v == model.NoColumns]
+		c.Else = v
+		if v == model.NoColumns {
+			c.Else = ""
+		}
 		return nil
 	},
 	"exponent": func(c *decode.Column, v string) error { c.Exponent = v; return nil },
@@ -107,8 +110,8 @@ func ParseSetting(text string) (model.Setting, error) {
 				prose.Clean(text, 80))
 	}
 
-	s, keys := model.Setting{Stream: m[1], Column: m[2], Key: m[3], Value: unquoted(m[4])},
-		slices.Sorted(maps.Keys(columnSetters))
+	s := model.Setting{Stream: m[1], Column: m[2], Key: m[3], Value: unquoted(m[4])}
+	keys := slices.Sorted(maps.Keys(columnSetters))
 	if s.Column == model.TimeColumn {
 		keys = append(slices.Sorted(maps.Keys(timeFields(&decode.Time{}))), model.SilenceKey)
 	}

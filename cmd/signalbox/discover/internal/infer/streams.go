@@ -147,7 +147,10 @@ func addLineColumns(s *model.Stream, b *column.Batch, tags map[string]bool) {
 		c := &s.Columns[at]
 		for row := range b.Len {
 			if d := b.Cols[i].Datum(row); !d.Null {
-				kind := map[bool]decode.Kind{true: decode.Text, false: decode.Word}[f.Type.Kind == column.String]
+				kind := decode.Word
+				if f.Type.Kind == column.String {
+					kind = decode.Text
+				}
 				c.Stats.Add(decode.Value{Kind: kind, Text: text.Of(f.Type, d)}, time.Time{})
 			}
 		}

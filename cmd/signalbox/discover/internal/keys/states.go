@@ -74,7 +74,9 @@ func withoutStates(s *model.Stream, e *model.Readings, ranks []model.Rank, keys 
 			keys = traits.Without(keys, c)
 			ranks[c] = model.RankNone
 		case isTransient(s, e, traits.Without(keys, c), c):
-			keys, ranks[c], col.KeyRejected = traits.Without(keys, c), model.RankNone, !col.Stats.AreStates()
+			keys = traits.Without(keys, c)
+			ranks[c] = model.RankNone
+			col.KeyRejected = !col.Stats.AreStates()
 		case seq.Changes > 0 && behavesAsState(s, e, seq, rest, c, ranks[c]):
 			likeID := !seq.Even || seq.Changes == seq.Pairs || traits.Identifies(col)
 			col.KeyRejected = col.InTopic || (ranks[c] == model.RankDevice && likeID)
