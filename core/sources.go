@@ -13,6 +13,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/static/keyed"
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 // attachPoller lets the leader poll the sources, and any node poll for an edit.
@@ -111,7 +112,7 @@ func (p *parts) describeLargeStaticTables() (text string) {
 		}
 		if busy := t.Log.BusyColumns(t.Schema); busy != nil {
 			text += fmt.Sprintf(", and nearly all of its updates change %s: leave that out of the table if no query "+
-				"needs it, or poll less often", condition.Few(busy, len(busy)))
+				"needs it, or poll less often", wording.Few(busy, 5))
 		}
 	}
 	return text

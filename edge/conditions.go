@@ -15,6 +15,7 @@ import (
 	"signalbox/internal/condition"
 	"signalbox/internal/inputwatch"
 	"signalbox/internal/statefile"
+	"signalbox/internal/wording"
 )
 
 // A condition is a current problem that the agent reports to the core, such as a source that loses messages (see
@@ -129,7 +130,7 @@ func (a *Agent) unreadConditions() []condition.Condition {
 		a.conditions.noteUnread(fields, a.clock.now())
 	}
 	return []condition.Condition{condition.New(condition.FieldsUnread, "",
-		"no mapping reads %s. Add columns, or list the fields under left_out", condition.Few(fields, len(fields)))}
+		"no mapping reads %s. Add columns, or list the fields under left_out", wording.Few(fields, 5))}
 }
 
 func (c *conditions) noteUnread(fields []string, now time.Time) {

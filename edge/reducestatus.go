@@ -12,6 +12,7 @@ import (
 	"signalbox/edge/wire"
 	"signalbox/internal/condition"
 	"signalbox/internal/feature"
+	"signalbox/internal/wording"
 )
 
 // This file reports on the reducer; see reducer.go for its samples, journal and view. A sample is late if it came too
@@ -91,7 +92,7 @@ func failingDevices(runs []reduce.FailureRun, now time.Time) string {
 		return ""
 	}
 	return fmt.Sprintf("reduce: all samples of %s fail in table %s: see decode_error, and correct the device or the SQL",
-		cmp.Or(condition.Few(devices, len(devices)), "its stream"), table)
+		cmp.Or(wording.Few(devices, 5), "its stream"), table)
 }
 
 // describe adds the reducer's problem to a report, where it raises the alert AgentConfigFails.

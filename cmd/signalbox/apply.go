@@ -19,10 +19,10 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core/catalog"
 	"signalbox/core/client/admin"
-	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 const applyHelp = `Change what the cluster runs: streams, tables, alert rules and the rows of static tables.
@@ -209,9 +209,9 @@ func (a *applyRun) followProgress(ctx context.Context) (stop func()) {
 // progressText describes the progress of a backfill, a forget or a preview.
 func progressText(l *catalog.Learning) string {
 	if l.WaitsFor != nil {
-		return fmt.Sprintf("the backfill of %s waits for the first poll of %s", ddl.Few(l.Tables, 3), ddl.Few(l.WaitsFor, 3))
+		return fmt.Sprintf("the backfill of %s waits for the first poll of %s", wording.Few(l.Tables, 3), wording.Few(l.WaitsFor, 3))
 	}
-	what := cmp.Or(l.Phase, "computing") + " " + cmp.Or(ddl.Few(l.Tables, 3), "a device")
+	what := cmp.Or(l.Phase, "computing") + " " + cmp.Or(wording.Few(l.Tables, 3), "a device")
 	if l.At == "" {
 		return what + " on " + l.Node
 	}
@@ -258,7 +258,7 @@ func (a *applyRun) show(plan *catalog.Answer) {
 		printEstimate(a.out, plan.Estimate)
 	}
 	if len(plan.Others) > 0 {
-		fmt.Fprintf(a.out, "not in these files, and still running: %s (--prune drops what is not in them)\n", ddl.Few(plan.Others, 5))
+		fmt.Fprintf(a.out, "not in these files, and still running: %s (--prune drops what is not in them)\n", wording.Few(plan.Others, 5))
 	}
 }
 
@@ -322,7 +322,7 @@ func printPlan(w io.Writer, steps []ddl.Step) {
 		}
 
 		if group, n := newRules(steps[i:]); n > 0 {
-			fmt.Fprintf(t, "+ %s\talert group\tnew: %s\n", group, output.Count(n, "rule"))
+			fmt.Fprintf(t, "+ %s\talert group\tnew: %s\n", group, wording.Count(n, "rule"))
 			i += n - 1
 			continue
 		}

@@ -17,11 +17,11 @@ import (
 	"signalbox/core/client/admin"
 	"signalbox/core/monitor/health"
 	"signalbox/core/notify"
-	"signalbox/core/output"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 // checkCommand reports every error of every file at once, as a compiler does.
@@ -71,7 +71,7 @@ func checkCommand() *cobra.Command {
 				return printErrors(c.ErrOrStderr(), errors.Join(mistakes...))
 			}
 
-			fmt.Fprintf(c.OutOrStdout(), "%s checked, no errors\n", output.Count(len(files)+agents, "file"))
+			fmt.Fprintf(c.OutOrStdout(), "%s checked, no errors\n", wording.Count(len(files)+agents, "file"))
 			return nil
 		},
 	}
@@ -90,7 +90,7 @@ func printErrors(w io.Writer, err error) error {
 	for _, e := range list.Unwrap() {
 		fmt.Fprintln(w, e)
 	}
-	return errcode.Errorf(errcode.Invalid, "%s", output.Count(len(list.Unwrap()), "error"))
+	return errcode.Errorf(errcode.Invalid, "%s", wording.Count(len(list.Unwrap()), "error"))
 }
 
 func explainCommand() *cobra.Command {

@@ -21,12 +21,12 @@ import (
 	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/replay"
 	"signalbox/core"
-	"signalbox/core/output"
 	"signalbox/edge/decode"
 	"signalbox/edge/decode/protobuf"
 	"signalbox/edge/recording"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 const discoverHelp = `Listen to a broker for a minute, infer what the devices send, and write a folder that signalbox up runs.
@@ -311,7 +311,7 @@ func (b *discoverFlags) collect(ctx context.Context, talk *dialog, from string, 
 		}
 		left := max(0, listen-time.Since(begun)).Round(time.Second)
 		return fmt.Sprintf("%v left: %s on %s, %s so far",
-			left, output.Count(messages, "message"), output.Count(topics, "topic"), output.Count(streams, "stream"))
+			left, wording.Count(messages, "message"), wording.Count(topics, "topic"), wording.Count(streams, "stream"))
 	}
 	return heard, b.listen(ctx, talk, from, listen, heard.Add, progress)
 }

@@ -11,6 +11,7 @@ import (
 	"signalbox/cmd/signalbox/discover"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
+	"signalbox/internal/wording"
 )
 
 const cardHelp = `  Enter    accept this stream
@@ -146,7 +147,7 @@ func typedOverrides(card discover.Card, line string) []discover.Override {
 func printCard(w io.Writer, card discover.Card, explain bool) error {
 	fmt.Fprintf(w, "\nLatest values of stream %s", text.Visible(card.Stream))
 	if card.HiddenColumns > 0 {
-		fmt.Fprintf(w, ", %s not shown", output.Count(card.HiddenColumns, "column"))
+		fmt.Fprintf(w, ", %s not shown", wording.Count(card.HiddenColumns, "column"))
 	}
 	if card.TotalRows > card.Rows.Len {
 		fmt.Fprintf(w, ", the first %d of %d rows", card.Rows.Len, card.TotalRows)

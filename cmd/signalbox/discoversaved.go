@@ -8,10 +8,10 @@ import (
 
 	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/up"
-	"signalbox/core/output"
 	"signalbox/edge"
 	"signalbox/edge/decode"
 	"signalbox/edge/recording"
+	"signalbox/internal/wording"
 )
 
 // oftenEnough is how many messages of a topic suffice to show its reporting interval and its devices.
@@ -66,7 +66,7 @@ func (b *brokerFlags) savedByUp(talk *dialog, folder string, cfg *edge.Config, h
 	}
 	if len(kept) > 0 {
 		fmt.Fprintf(talk.out, "Also analyzing %s that signalbox up saved because a topic or field was unmapped (the "+
-			"first at %s).\n", output.Count(len(kept), "message"), kept[0].At.Local().Format(time.DateTime))
+			"first at %s).\n", wording.Count(len(kept), "message"), kept[0].At.Local().Format(time.DateTime))
 	}
 	return kept
 }

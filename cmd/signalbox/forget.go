@@ -15,10 +15,10 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/catalog"
 	"signalbox/core/client/admin"
-	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/engine/sql"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 const forgetHelp = `Delete the readings, result rows and alerts of a device or a person.
@@ -119,7 +119,7 @@ func (a *applyRun) confirmForget(ctx context.Context, r api.ForgetRequest, who s
 			return err
 		}
 		printForgotten(a.out, plan, r)
-		what = output.Count(plan.Readings, "reading")
+		what = wording.Count(plan.Readings, "reading")
 	}
 
 	text.Fprintf(a.out, "%s will be deleted, and that can't be undone.\n", what)
@@ -135,20 +135,20 @@ func (a *applyRun) confirmForget(ctx context.Context, r api.ForgetRequest, who s
 func printForgotten(w io.Writer, f *catalog.Forgotten, r api.ForgetRequest) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	what := "the device"
-	detail := ", " + output.Count(f.Alerts, "alert")
+	detail := ", " + wording.Count(f.Alerts, "alert")
 	if r.From+r.To != "" {
 		what = "the readings"
 		detail = fmt.Sprintf(": %d imported, %d live", f.Imported, f.Readings-f.Imported)
 	}
 
 	if f.Found { // a node of an older release reports no counts
-		text.Fprintf(t, "- %s\t%s%s\n", f.Stream, output.Count(f.Readings, "reading"), detail)
+		text.Fprintf(t, "- %s\t%s%s\n", f.Stream, wording.Count(f.Readings, "reading"), detail)
 	} else {
 		what = "any matching readings that history has dropped"
 	}
 
 	for _, table := range slices.Sorted(maps.Keys(f.Rows)) {
-		text.Fprintf(t, "- %s\t%s\n", table, output.Count(f.Rows[table], "row"))
+		text.Fprintf(t, "- %s\t%s\n", table, wording.Count(f.Rows[table], "row"))
 	}
 	for _, sink := range f.Databases {
 		text.Fprintf(t, "- sink %s\tany rows that only this database still has (not counted)\n", sink)

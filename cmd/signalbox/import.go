@@ -10,9 +10,9 @@ import (
 
 	"signalbox/cmd/signalbox/importer"
 	"signalbox/core/client/admin"
-	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 const importHelp = `Import readings with their timestamps, and update the tables that read the stream.
@@ -82,7 +82,7 @@ func importCommand() *cobra.Command {
 			return err
 		}
 		return errcode.Errorf(errcode.Invalid, "skipped %s: correct the files and repeat the command",
-			output.Count(int(m.Rejected), "bad row"))
+			wording.Count(int(m.Rejected), "bad row"))
 	})
 }
 
@@ -118,7 +118,7 @@ func (o *importRun) run(ctx context.Context, a *applyRun, m *importer.Import) er
 		return err
 	}
 
-	fmt.Fprintf(a.out, "%s from %s to %s\n", output.Count(int(m.Rows), "row"), text.Timestamp(m.From), text.Timestamp(m.To))
+	fmt.Fprintf(a.out, "%s from %s to %s\n", wording.Count(int(m.Rows), "row"), text.Timestamp(m.From), text.Timestamp(m.To))
 	for _, line := range m.Summary() {
 		text.Fprintf(a.out, "  %s\n", line)
 	}
@@ -159,7 +159,7 @@ func (o *importRun) run(ctx context.Context, a *applyRun, m *importer.Import) er
 	if err := m.Send(ctx); err != nil {
 		return fmt.Errorf("the import is not finished; repeat the command to resume it: %w", err)
 	}
-	text.Fprintf(a.out, "+ %s  %s added, %d already there", o.Stream, output.Count(int(m.Added), "reading"), m.Known)
+	text.Fprintf(a.out, "+ %s  %s added, %d already there", o.Stream, wording.Count(int(m.Added), "reading"), m.Known)
 	if m.Completed() > 0 {
 		fmt.Fprintf(a.out, ", %d completed", m.Completed())
 	}

@@ -13,10 +13,9 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/catalog"
 	"signalbox/core/client/admin"
-	"signalbox/core/output"
 	"signalbox/engine/column/text"
-	"signalbox/engine/ddl"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 func jobsCommand() *cobra.Command {
@@ -52,14 +51,14 @@ func printJobs(w io.Writer, r *api.JobsResponse) error {
 			progress = fmt.Sprintf("%d %% of %d readings", j.Percent, j.Total)
 		}
 		if j.WaitsFor != nil {
-			progress = "needs the first poll of " + ddl.Few(j.WaitsFor, 3)
+			progress = "needs the first poll of " + wording.Few(j.WaitsFor, 3)
 		}
 		if j.Cancelable {
 			cancelable = "yes"
 		}
 
 		text.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
-			j.ID, j.Cause, ddl.Few(j.Tables, 3), j.Phase, progress, j.Node, j.Began, cancelable)
+			j.ID, j.Cause, wording.Few(j.Tables, 3), j.Phase, progress, j.Node, j.Began, cancelable)
 	}
 	return t.Flush()
 }
@@ -69,9 +68,9 @@ func printEstimate(w io.Writer, e *catalog.Estimate) {
 		return
 	}
 	takes := time.Duration(e.Seconds) * time.Second
-	fmt.Fprintf(w, "estimate: replays %s in about %s\n", output.Count(int(e.Readings), "reading"), takes)
+	fmt.Fprintf(w, "estimate: replays %s in about %s\n", wording.Count(int(e.Readings), "reading"), takes)
 	if len(e.Everything) > 0 {
 		text.Fprintf(w, "all of history is needed for %s, whose rows may depend on any earlier reading\n",
-			ddl.Few(e.Everything, 5))
+			wording.Few(e.Everything, 5))
 	}
 }

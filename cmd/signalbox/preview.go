@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"signalbox/core/catalog"
-	"signalbox/core/output"
+	"signalbox/internal/wording"
 )
 
 // printPreview prints how a change would have altered past alerts and rows.
@@ -23,7 +23,7 @@ func printPreview(w io.Writer, p *catalog.Preview) {
 	}
 
 	for _, t := range p.Tables {
-		fmt.Fprintf(w, "  table %s: %s would be different\n", t.Table, output.Count(t.Rows, "row"))
+		fmt.Fprintf(w, "  table %s: %s would be different\n", t.Table, wording.Count(t.Rows, "row"))
 		for _, r := range t.First {
 			switch {
 			case r.Was == "":

@@ -21,12 +21,12 @@ import (
 
 	"signalbox/cmd/config"
 	"signalbox/cmd/signalbox/discover"
-	"signalbox/core/output"
 	"signalbox/edge/decode/sparkplug"
 	"signalbox/edge/recording"
 	"signalbox/edge/source"
 	"signalbox/edge/source/mqtt"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 func recordCommand() *cobra.Command {
@@ -82,7 +82,7 @@ BROKER can be any source in docs/sources.md, for example kafka://10.0.0.5:9092.`
 			if err := buffer.Flush(); err != nil {
 				stop(err)
 			}
-			return output.Count(n, "message")
+			return wording.Count(n, "message")
 		})
 
 		mu.Lock()
@@ -91,7 +91,7 @@ BROKER can be any source in docs/sources.md, for example kafka://10.0.0.5:9092.`
 			err = errors.Join(err, cause)
 		}
 		if err = errors.Join(err, buffer.Flush(), file.Sync()); err == nil {
-			fmt.Fprintf(talk.out, "%s: %s\n", args[1], output.Count(n, "message"))
+			fmt.Fprintf(talk.out, "%s: %s\n", args[1], wording.Count(n, "message"))
 		}
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"signalbox/core/client/admin"
 	"signalbox/core/output"
 	"signalbox/engine/column/text"
+	"signalbox/internal/wording"
 )
 
 // defaultCore is where a node listens by default.
@@ -89,7 +90,7 @@ func queryCommand() *cobra.Command {
 		for _, n := range rows.Notices {
 			text.Fprintf(c.ErrOrStderr(), "note: %s\n", n)
 		}
-		fmt.Fprintf(c.ErrOrStderr(), "%s as of log index %d\n", output.Count(rows.Len, "row"), rows.Index)
+		fmt.Fprintf(c.ErrOrStderr(), "%s as of log index %d\n", wording.Count(rows.Len, "row"), rows.Index)
 		return err
 	})
 }

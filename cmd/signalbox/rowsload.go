@@ -11,9 +11,9 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/catalog"
 	"signalbox/core/client/admin"
-	"signalbox/core/output"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 const loadRowsHelp = `Add and change many rows of an editable table, from CSV, JSON or a workbook.
@@ -65,7 +65,7 @@ func (a *applyRun) loadRows(ctx context.Context, load api.RowLoad) error {
 		load.Base = plan.Version // the load fails if a row has changed since the confirmed plan
 	case plan.Deleted > 0:
 		return errcode.Errorf(errcode.Conflict, "nothing was changed: --replace loses %s of %s, and there is no terminal "+
-			"to confirm it. If that is intended, repeat the command with --yes", output.Count(plan.Deleted, "row"), load.Table)
+			"to confirm it. If that is intended, repeat the command with --yes", wording.Count(plan.Deleted, "row"), load.Table)
 	default:
 		// The plan deletes nothing. With Replace, the load could still delete a row that was added since the dry run.
 		load.Replace = false
@@ -91,13 +91,13 @@ func printRowPlan(w io.Writer, table string, plan *api.RowsChanged) {
 
 	text.Fprintf(w, "%s: %d to add, %d to change, %d to delete\n", table, plan.Added, plan.Changed, plan.Deleted)
 	if plan.Deleted > 0 {
-		text.Fprintf(w, "! %s loses %s that people have entered\n", table, output.Count(plan.Deleted, "row"))
+		text.Fprintf(w, "! %s loses %s that people have entered\n", table, wording.Count(plan.Deleted, "row"))
 	}
 }
 
 func printRowsChanged(w io.Writer, table string, done *api.RowsChanged) {
 	text.Fprintf(w, "%s: %d added, %d changed, %d deleted; it has %s\n",
-		table, done.Added, done.Changed, done.Deleted, output.Count(done.Rows, "row"))
+		table, done.Added, done.Changed, done.Deleted, wording.Count(done.Rows, "row"))
 }
 
 func pollRowsCommand() *cobra.Command {

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/signalbox/ruletest"
-	"signalbox/core/output"
+	"signalbox/internal/wording"
 )
 
 func testCommand() *cobra.Command {
@@ -31,7 +31,7 @@ their current behaviour is saved as a test.`,
 				n, err := ruletest.Write(c.Context(), opt, write, recorded)
 				if err == nil {
 					fmt.Fprintf(c.OutOrStdout(), "%s expects %s of alerts: run it with signalbox test %s\n",
-						write, output.Count(n, "change"), write)
+						write, wording.Count(n, "change"), write)
 				}
 				if err == nil && n == ruletest.MaxWritten {
 					fmt.Fprintln(c.OutOrStdout(),

@@ -17,6 +17,7 @@ import (
 	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 	"signalbox/internal/lists"
+	"signalbox/internal/wording"
 )
 
 // A backfill gives new and edited tables the rows that they would have had, by replaying the readings in history.
@@ -115,7 +116,7 @@ func (b *backfill) possibleAt(level int) error {
 		return nil
 	}
 	return errcode.Errorf(errcode.Invalid, "recomputing %s needs feature level %d, and the cluster is at %d: "+
-		"finish the upgrade of all nodes (see signalbox status)", ddl.Few(b.Tables, maxNamedTables), feature.Jobs.Level(), level)
+		"finish the upgrade of all nodes (see signalbox status)", wording.Few(b.Tables, maxNamedTables), feature.Jobs.Level(), level)
 }
 
 // withBackfill plans a change again, with the named tables and their readers recomputed from the event time from on.

@@ -15,6 +15,7 @@ import (
 	"signalbox/internal/errcode"
 	"signalbox/internal/lists"
 	"signalbox/internal/routine"
+	"signalbox/internal/wording"
 )
 
 // A backfill runs before its change is committed, and waits for the first poll of the polled tables that it reads. But
@@ -97,7 +98,7 @@ func (c *Catalog) declareAhead(ctx context.Context, change *ddl.Change, files []
 	}
 	alone, err := c.State.Plan(first)
 	if err == nil && len(alone.Begins()) > 0 {
-		err = errcode.Errorf(errcode.Invalid, "%s would start empty", ddl.Few(alone.Begins(), maxNamedTables))
+		err = errcode.Errorf(errcode.Invalid, "%s would start empty", wording.Few(alone.Begins(), maxNamedTables))
 	}
 	if err == nil {
 		_, err = c.Do(ctx, "apply", change.Set, summary(steps), fsm.ChangeItem(fsm.Change{Change: first}))
@@ -124,7 +125,7 @@ func (c *Catalog) awaitPolls(ctx context.Context, tables []string, limit time.Du
 		case tables == nil:
 		case waited >= limit:
 			return errcode.Errorf(errcode.Conflict, "the change is not applied yet, because its backfill needs the "+
-				"first poll of %s: signalbox status shows whether the poll fails", ddl.Few(tables, maxNamedTables))
+				"first poll of %s: signalbox status shows whether the poll fails", wording.Few(tables, maxNamedTables))
 		case !routine.Pause(ctx, checkInterval):
 			return context.Cause(ctx)
 		}
@@ -138,7 +139,7 @@ func (d *declaredAhead) explain(err error) error {
 		return err
 	}
 	names := lists.Map(d.steps, func(s ddl.Step) string { return s.Name })
-	return fmt.Errorf("%w; declared ahead of the backfill, and still polled: %s", err, ddl.Few(names, maxNamedTables))
+	return fmt.Errorf("%w; declared ahead of the backfill, and still polled: %s", err, wording.Few(names, maxNamedTables))
 }
 
 // checkAhead validates the whole change, so that no part of an invalid change is committed.

@@ -16,6 +16,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/internal/lists"
 	"signalbox/internal/panics"
+	"signalbox/internal/wording"
 )
 
 // A rule with absent_for alerts when a device falls silent, so it must know which devices to expect. A rule that starts
@@ -165,7 +166,7 @@ func (c *Catalog) submitKnownKeys(ctx context.Context, step *ddl.Step, unloaded 
 		return context.Cause(ctx)
 	}
 	if c.awaitPolls(ctx, unloaded, maxRecentSearch) != nil {
-		return fmt.Errorf("%s had no good poll yet", ddl.Few(unloaded, maxNamedTables))
+		return fmt.Errorf("%s had no good poll yet", wording.Few(unloaded, maxNamedTables))
 	}
 
 	p, err := c.State.Plan(ddl.Change{})
@@ -207,10 +208,10 @@ func (c *Catalog) findKnownKeys(ctx context.Context, p *engine.Plan, step *ddl.S
 
 	expected, overdue := c.splitOverdue(&s)
 	if len(expected) > 0 {
-		step.Because("expects " + ddl.Few(keyNames(expected), maxNamedDevices) + ", known from history")
+		step.Because("expects " + wording.Few(keyNames(expected), maxNamedDevices) + ", known from history")
 	}
 
-	names := ddl.Few(keyNames(overdue), maxNamedDevices)
+	names := wording.Few(keyNames(overdue), maxNamedDevices)
 	switch {
 	case len(overdue) == 0:
 	case s.rule.IncludeOverdue:

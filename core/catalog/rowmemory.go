@@ -6,10 +6,10 @@ import (
 	"signalbox/core/memory"
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/ddl"
 	"signalbox/engine/static/keyed"
 	"signalbox/internal/errcode"
 	"signalbox/internal/lists"
+	"signalbox/internal/wording"
 )
 
 // withinLimit returns the memory check to run while a file is read. It compares only with the node's limit and not with
@@ -45,7 +45,7 @@ func claimMemory(ctx context.Context, p *engine.Plan, changed []Rows) error {
 
 	if err := changed[0].claim.Need(ctx, need, allocated); err != nil {
 		tables := lists.Map(changed, func(f Rows) string { return f.Table })
-		return errcode.Errorf(errcode.Of(err), "table %s: %w", ddl.Few(tables, maxNamedTables), err)
+		return errcode.Errorf(errcode.Of(err), "table %s: %w", wording.Few(tables, maxNamedTables), err)
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"signalbox/core/fsm/outbox"
-	"signalbox/engine/ddl"
+	"signalbox/internal/wording"
 	"signalbox/sinks"
 )
 
@@ -142,7 +142,7 @@ func (g Gap) String() string {
 	switch g.Cause {
 	case CauseNewSink:
 		if len(g.Tables) > 0 {
-			return "it has only the results since it was added for " + ddl.Few(g.Tables, maxListedTables)
+			return "it has only the results since it was added for " + wording.Few(g.Tables, maxListedTables)
 		}
 		return "it has only the results since it was added"
 	case CauseEmptied:
@@ -158,16 +158,16 @@ func (g Gap) String() string {
 	}
 
 	if len(g.Resending) > 0 {
-		text := fmt.Sprintf("resending %s: %d rows so far", ddl.Few(g.Resending, maxListedTables), g.Resent)
+		text := fmt.Sprintf("resending %s: %d rows so far", wording.Few(g.Resending, maxListedTables), g.Resent)
 		if g.At != "" {
 			text += ", at " + g.At
 		}
 		parts = append(parts, text)
 	}
 	if len(g.Sync) > 0 {
-		parts = append(parts, "changes of "+ddl.Few(g.Lost, maxListedTables)+" are sent only on request: "+strings.Join(g.Sync, "; "))
+		parts = append(parts, "changes of "+wording.Few(g.Lost, maxListedTables)+" are sent only on request: "+strings.Join(g.Sync, "; "))
 	} else if len(g.Lost) > 0 {
-		parts = append(parts, "changes of "+ddl.Few(g.Lost, maxListedTables)+" cannot be resent")
+		parts = append(parts, "changes of "+wording.Few(g.Lost, maxListedTables)+" cannot be resent")
 	}
 	if len(g.Lost) > 0 && g.Cause == CauseRestored {
 		parts = append(parts, "rows that were deleted there may be back")
@@ -192,7 +192,7 @@ func reportGaps(s *Status, gaps []Gap) {
 		s.Missing = strings.Trim(s.Missing+"; "+where+g.String(), "; ")
 		if g.IsFault() {
 			tables := slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.Resending, g.Lost))))
-			text := fmt.Sprintf("%s%s of %s to %s", where, ddl.Few(tables, maxListedTables), g.From, g.To)
+			text := fmt.Sprintf("%s%s of %s to %s", where, wording.Few(tables, maxListedTables), g.From, g.To)
 			s.Gap = strings.Trim(s.Gap+"; "+text, "; ")
 		}
 	}

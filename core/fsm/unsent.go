@@ -15,6 +15,7 @@ import (
 	"signalbox/internal/condition"
 	"signalbox/internal/feature"
 	"signalbox/internal/topic"
+	"signalbox/internal/wording"
 	"signalbox/sinks"
 	"signalbox/sinks/commands"
 )
@@ -142,7 +143,7 @@ func unsentConditions(unsent map[string]commands.Unsent, tables []engine.TableIn
 	}
 
 	report := func(code condition.Code, table string, topics []string, format string) {
-		c := condition.New(code, "table "+table, format, table, condition.Few(topics, len(topics)))
+		c := condition.New(code, "table "+table, format, table, wording.Few(topics, 5))
 		c.Members = topics
 		list = append(list, c)
 	}
@@ -176,7 +177,7 @@ func unsentToEndpoints(unsent map[string]commands.Unsent, tables []engine.TableI
 
 		c := condition.New(condition.CommandUnsent, "table "+t.Name+" to "+endpoint, "The newest payload of %s differs "+
 			"from the last one sent to %s, because a job has computed it or it was too old. To send it, run: "+
-			"signalbox sinks sync %s --table %[1]s", t.Name, condition.Few(topics, len(topics)), endpoint)
+			"signalbox sinks sync %s --table %[1]s", t.Name, wording.Few(topics, 5), endpoint)
 		c.Members = topics
 		list = append(list, c)
 	}

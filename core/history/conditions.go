@@ -9,6 +9,7 @@ import (
 
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 // loss accumulates the readings that this process has lost for one kind of reason, for messages to the operator.
@@ -43,7 +44,7 @@ func (l *loss) String() string {
 		what = fmt.Sprintf("at least %d readings", l.readings)
 	}
 	if l.streams != nil {
-		what += " of " + condition.Few(l.streams, len(l.streams))
+		what += " of " + wording.Few(l.streams, 5)
 	}
 
 	to := condition.Time(time.UnixMicro(l.to))

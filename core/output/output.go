@@ -4,7 +4,6 @@ package output
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"slices"
 	"strconv"
@@ -75,14 +74,6 @@ func Print(format string, w io.Writer, b *column.Batch) error {
 		err = out.Close()
 	}
 	return err
-}
-
-// Count formats n with a singular or plural noun, as in "1 row" or "2 rows".
-func Count(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
 }
 
 // lines holds what the writers of all text formats share. buf is scratch space for the current line.

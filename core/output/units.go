@@ -1,6 +1,10 @@
 package output
 
-import "fmt"
+import (
+	"fmt"
+
+	"signalbox/internal/wording"
+)
 
 // Bytes formats a size with a decimal unit.
 func Bytes(n int64) string {
@@ -17,11 +21,11 @@ func Bytes(n int64) string {
 func Days(days float64) string {
 	switch hours := days * 24; {
 	case hours < 2:
-		return Count(int(hours*60), "minute")
+		return wording.Count(int(hours*60), "minute")
 	case days < 2:
-		return Count(int(hours), "hour")
+		return wording.Count(int(hours), "hour")
 	case days < 2*365:
-		return Count(int(days), "day")
+		return wording.Count(int(days), "day")
 	}
-	return Count(int(days/365), "year")
+	return wording.Count(int(days/365), "year")
 }

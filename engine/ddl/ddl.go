@@ -303,12 +303,3 @@ func (m *Mistake) ErrorCode() errcode.Code { return errcode.Invalid }
 func Errorf(pos sql.Pos, condition, format string, args ...any) error {
 	return &expr.Error{Phase: expr.Analysis, Condition: condition, Message: fmt.Sprintf(format, args...), Line: pos.Line, Col: pos.Col}
 }
-
-// Few joins the first names, up to most of them, and counts the rest, as in "a, b and 3 more".
-func Few(names []string, most int) string {
-	list := strings.Join(names[:min(len(names), most)], ", ")
-	if more := len(names) - most; more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	return list
-}

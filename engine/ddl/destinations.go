@@ -12,6 +12,7 @@ import (
 	"signalbox/internal/feature"
 	"signalbox/internal/lists"
 	"signalbox/internal/topic"
+	"signalbox/internal/wording"
 )
 
 // Destinations are the options that send a streaming table to the user's own table or topic. They do not affect its
@@ -213,7 +214,7 @@ func resultColumn(o sql.Option, name string, s *column.Schema) (string, error) {
 	}
 	names := lists.Map(s.Fields, func(f column.Field) string { return f.Name })
 	return "", Errorf(o.ValuePos, "INVALID_OPTION", "%s: the query has no column `%s`; its columns are %s",
-		o.Key, name, Few(names, 20))
+		o.Key, name, wording.Few(names, 20))
 }
 
 func readBool(o sql.Option, into *bool) error {

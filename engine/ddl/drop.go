@@ -7,6 +7,7 @@ import (
 
 	"signalbox/engine/sql"
 	"signalbox/internal/lists"
+	"signalbox/internal/wording"
 )
 
 // dropKinds maps the keywords of a DROP statement to the kind of declaration.
@@ -84,7 +85,7 @@ func (p *planner) prune() {
 	if len(list) > 0 && declaresNothing {
 		p.addMistakes(File{}, fmt.Errorf("these files declare nothing, and all that was applied before would be dropped: %s; "+
 			"to drop something, apply a DROP statement without --prune, such as %s; "+
-			"if these files belong to another set, name it with --set NAME", Few(names, 5), list[0].dropStatement()))
+			"if these files belong to another set, name it with --set NAME", wording.Few(names, 5), list[0].dropStatement()))
 		return
 	}
 
@@ -180,7 +181,7 @@ func (p *planner) warnReaders() {
 			continue
 		}
 		if readers := p.next.readers(strings.ToLower(s.Name), begins); len(readers) > 0 {
-			s.warn("what reads it keeps its state and lacks the windows that are left out: " + Few(readers, 5))
+			s.warn("what reads it keeps its state and lacks the windows that are left out: " + wording.Few(readers, 5))
 		}
 	}
 }

@@ -126,18 +126,6 @@ func (c Condition) Notifies(now time.Time) bool {
 	return !expires || now.Sub(c.Last) < AlertFor
 }
 
-// maxNamed is how many names Few lists.
-const maxNamed = 5
-
-// Few lists the first few of total names and counts the rest, as in "a, b, c, d, e and 3 more".
-func Few(names []string, total int) string {
-	names = names[:min(len(names), maxNamed)]
-	if more := total - len(names); more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
-	}
-	return strings.Join(names, ", ")
-}
-
 // Shorten truncates a string to about limit bytes of valid UTF-8.
 func Shorten(s string, limit int) string {
 	if len(s) > limit {

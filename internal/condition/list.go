@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"signalbox/internal/wording"
 )
 
 // Merge combines the conditions that have the same code and subject.
@@ -89,6 +91,9 @@ func byUrgency(group []*Condition, now time.Time) []*Condition {
 	return append(first, rest...)
 }
 
+// maxNamed is how many subjects a summary lists.
+const maxNamed = 5
+
 // summarize returns the condition with the subject Others that stands for rest. It is quiet unless one of them
 // notifies.
 func summarize(rest []*Condition, now time.Time) Condition {
@@ -106,7 +111,7 @@ func summarize(rest []*Condition, now time.Time) Condition {
 		}
 	}
 
-	sum.Message = fmt.Sprintf("%s This also affects %s.", sum.Code.Info().Meaning, Few(names, sum.Folded))
+	sum.Message = fmt.Sprintf("%s This also affects %s.", sum.Code.Info().Meaning, wording.FewOf(names, maxNamed, sum.Folded))
 	return sum
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 // finding identifies one kind of evidence for one column. The devices with the same finding share a condition.
@@ -112,5 +113,5 @@ func Describe(c condition.Condition) string {
 		why += ". If such a value stands for no reading, list it under no_value in the column of their mapping"
 	}
 	return fmt.Sprintf("%s.%s gets no values from %s, because %s",
-		in.Stream, in.Column, condition.Few(names, int(c.Count)), why)
+		in.Stream, in.Column, wording.FewOf(names, 5, int(c.Count)), why)
 }

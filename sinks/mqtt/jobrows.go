@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 	"signalbox/sinks"
 )
 
@@ -44,7 +44,7 @@ func (s *Sink) WarnOfJob(outputs []sinks.JobOutput) string {
 		return ""
 	}
 	return fmt.Sprintf("this job may publish over %d rows of %s to MQTT. %s",
-		floodRows, ddl.Few(tables, 5), floodAdvice)
+		floodRows, wording.Few(tables, 5), floodAdvice)
 }
 
 // flood detects jobs that publish more than floodRows within floodPeriod. WarnOfJob is not enough, because a repair has

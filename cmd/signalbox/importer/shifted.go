@@ -5,11 +5,11 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"signalbox/core/output"
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/column/text"
 	"signalbox/internal/civil"
+	"signalbox/internal/wording"
 )
 
 // maxShift is how far the timestamps of one message may differ between two systems that each stamp it on arrival.
@@ -98,6 +98,6 @@ func (m *Import) Shifted() string {
 		return ""
 	}
 	return fmt.Sprintf("%s may count twice: history has the same values within %d seconds, as when two systems date a "+
-		"message on arrival. If so, end the files before %s", output.Count(m.shifted.count, "reading"),
+		"message on arrival. If so, end the files before %s", wording.Count(m.shifted.count, "reading"),
 		maxShift/civil.Second, text.Timestamp(m.shifted.first))
 }

@@ -6,14 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/core/output"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/column/text"
-	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/internal/lists"
+	"signalbox/internal/wording"
 )
 
 // maxDevices bounds the number of devices that an import keeps track of.
@@ -119,7 +118,7 @@ func (m *Import) Summary() []string {
 		for i := range c.devices.Len {
 			devices = append(devices, c.name(i))
 		}
-		lines = append(lines, fmt.Sprintf("devices:   %d (%s)", len(devices), ddl.Few(devices, 5)))
+		lines = append(lines, fmt.Sprintf("devices:   %d (%s)", len(devices), wording.Few(devices, 5)))
 	}
 
 	var filled []string
@@ -136,7 +135,7 @@ func (m *Import) Completions() string {
 	if m.Completed() == 0 {
 		return ""
 	}
-	note := fmt.Sprintf("the files complete %s with more values.", output.Count(m.Completed(), "stored reading"))
+	note := fmt.Sprintf("the files complete %s with more values.", wording.Count(m.Completed(), "stored reading"))
 	if m.archives {
 		note += " Archived files do not change: for an archived reading, the archive gets only the added values, " +
 			"as readings of their own." + m.omittedColumns()
@@ -165,15 +164,15 @@ func (m *Import) Conflicts() (warnings []string) {
 	replace := fmt.Sprintf("To replace stored readings, first run signalbox forget %s with --from and --to", m.schema.Name)
 	if x := m.overlap; x.conflicts > 0 {
 		warnings = append(warnings, fmt.Sprintf("history has other values for the same device and time in %s, "+
-			"such as %.400s. Both versions would count. %s", output.Count(x.conflicts, "reading"), x.example, replace))
+			"such as %.400s. Both versions would count. %s", wording.Count(x.conflicts, "reading"), x.example, replace))
 	}
 	if x := m.overlap; x.trimmed > 0 {
 		warnings = append(warnings, fmt.Sprintf("history has %s with only some values of the files, and cannot "+
 			"complete readings until all nodes are upgraded. The missing values are added as readings of their own, "+
-			"which can turn the results of lag and max_by NULL.%s", output.Count(x.trimmed, "reading"), m.omittedColumns()))
+			"which can turn the results of lag and max_by NULL.%s", wording.Count(x.trimmed, "reading"), m.omittedColumns()))
 	}
 	if names := m.forgotten.found(); names != nil {
-		warnings = append(warnings, "the files would bring back forgotten devices: "+ddl.Few(names, 5))
+		warnings = append(warnings, "the files would bring back forgotten devices: "+wording.Few(names, 5))
 	}
 	return warnings
 }

@@ -17,7 +17,6 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/cmd/signalbox/replay"
 	"signalbox/core"
-	"signalbox/core/output"
 	"signalbox/edge/decode"
 	"signalbox/engine"
 	"signalbox/engine/alert"
@@ -27,6 +26,7 @@ import (
 	"signalbox/internal/errcode"
 	"signalbox/internal/quantity"
 	"signalbox/internal/textfile"
+	"signalbox/internal/wording"
 	"signalbox/sinks/row"
 )
 
@@ -470,7 +470,7 @@ func difference(where, what string, want, got, other []string) string {
 		lines = append(lines, "  "+x)
 	}
 	return fmt.Sprintf("%s: expected %s, got %s\n%s",
-		where, output.Count(len(want), what), output.Count(len(got), what), strings.Join(lines, "\n"))
+		where, wording.Count(len(want), what), wording.Count(len(got), what), strings.Join(lines, "\n"))
 }
 
 // check compares the rows of the query with the expected ones. It returns their difference, or "" if there is none.

@@ -18,6 +18,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/internal/errcode"
 	"signalbox/internal/routine"
+	"signalbox/internal/wording"
 )
 
 // This file applies the folder's files to the node, at the start and after each edit. An edit is detected by a stamp,
@@ -212,11 +213,11 @@ func (r *run) apply(ctx context.Context, files []catalog.File) (failure error) {
 // report once.
 func (r *run) reportOrphans(files []catalog.File, names []string) error {
 	before := r.orphans
-	r.orphans = ddl.Few(names, 5)
+	r.orphans = wording.Few(names, 5)
 
 	if deleted := r.applied.deleted(files); len(deleted) > 0 && len(names) > 0 {
 		return advice(fmt.Sprintf("%s was deleted, but the tables and rules that it defined keep running: "+
-			"%s.\nRestore the file, or remove them with: %s apply --prune %s", ddl.Few(deleted, 5), r.orphans, r.Program,
+			"%s.\nRestore the file, or remove them with: %s apply --prune %s", wording.Few(deleted, 5), r.orphans, r.Program,
 			r.Folder))
 	}
 	if r.orphans != before && len(names) > 0 {
@@ -280,7 +281,7 @@ func (r *run) onlyEdits(
 	if len(names) > 0 {
 		differs = advice(fmt.Sprintf("The running version of %s differs from this folder's, because somebody applied "+
 			"another one. It keeps running. To replace it with the folder's version, type: %s apply %s",
-			ddl.Few(names, 5), r.Program, r.Folder))
+			wording.Few(names, 5), r.Program, r.Folder))
 	}
 	return edited, plan, differs
 }
@@ -328,7 +329,7 @@ func leftOutAdvice(all, good []catalog.File) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return advice("Until this is fixed, nothing that is new or changed in " + ddl.Few(names, 5) + " takes effect, including valid edits")
+	return advice("Until this is fixed, nothing that is new or changed in " + wording.Few(names, 5) + " takes effect, including valid edits")
 }
 
 // first reduces a list of errors to the first one and a count, because the others often follow from it.

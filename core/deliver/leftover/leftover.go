@@ -22,12 +22,12 @@ import (
 
 	"signalbox/core/deliver/sinkset"
 	"signalbox/engine"
-	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/internal/condition"
 	"signalbox/internal/feature"
 	"signalbox/internal/panics"
 	"signalbox/internal/routine"
+	"signalbox/internal/wording"
 	"signalbox/sinks"
 )
 
@@ -199,5 +199,5 @@ func (w *Watcher) describe(tables []string, r sinks.Restore) condition.Condition
 			"there may be wrong. To continue with that definition, apply its files again. Otherwise save and delete the "+
 			"rows that were written from %[3]s to %[4]s. Then, for each TABLE that is still declared, run: signalbox "+
 			"sinks sync %[1]s --table TABLE; signalbox refresh TABLE. To keep the rows: signalbox sinks dismiss %[1]s",
-		w.Sink.Name(), ddl.Few(tables, maxTablesNamed), clock(r.BackupTime+millisecond), clock(r.Time-millisecond))
+		w.Sink.Name(), wording.Few(tables, maxTablesNamed), clock(r.BackupTime+millisecond), clock(r.Time-millisecond))
 }

@@ -13,6 +13,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 // agentReports caches the decoded conditions that agents have reported.
@@ -143,7 +144,7 @@ func (a agentProblems) losses(began time.Time) (list []condition.Condition) {
 			amount = fmt.Sprintf("%d readings", readings)
 		}
 		c := condition.New(condition.ReadingsDropped, "agent "+agent, "agent %s has lost %s from %s to %s (%s)", agent,
-			amount, condition.Time(time.Unix(0, from)), condition.Time(time.Unix(0, to)), condition.Few(reasons, len(reasons)))
+			amount, condition.Time(time.Unix(0, from)), condition.Time(time.Unix(0, to)), wording.Few(reasons, 5))
 		if slices.Equal(reasons, []string{"reduce_rollback"}) {
 			c = condition.New(condition.ReadingsDropped, "agent "+agent, "agent %s may have lost or repeated rows "+
 				"since %s: it was killed and then rolled back (%s)", agent, condition.Time(time.Unix(0, from)), reasons[0])

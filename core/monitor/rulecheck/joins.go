@@ -9,6 +9,7 @@ import (
 	"signalbox/engine/static/keyed"
 	"signalbox/internal/condition"
 	"signalbox/internal/inputwatch"
+	"signalbox/internal/wording"
 )
 
 // join describes a join that looks up the devices of a stream in a static table. It is part of a rule's query, or of a
@@ -120,12 +121,12 @@ func (c *Checker) joinConditions() (list []condition.Condition) {
 		case len(blind) > 0 && j.hasLimits():
 			x := condition.New(condition.RuleJoinMisses, j.rule.subject(),
 				"The rule %s cannot fire for %s: %s has no row for %s",
-				j.rule.id, countDevices(len(blind)), j.table, condition.Few(blind, len(blind)))
+				j.rule.id, countDevices(len(blind)), j.table, wording.Few(blind, 5))
 			x.Members = blind
 			list = append(list, x)
 		case len(missed) > 0:
 			list = append(list, condition.New(condition.DevicesUnlisted, "table "+j.table,
-				"%s used to have a row for every device, and has none for %s", j.table, condition.Few(missed, len(missed))))
+				"%s used to have a row for every device, and has none for %s", j.table, wording.Few(missed, 5)))
 		default:
 			list = append(list, condition.Each(condition.DevicesUnlisted, "table "+j.table, c.unlisted(j, lacking))...)
 		}
@@ -215,7 +216,7 @@ func (c *Checker) unlisted(j *join, lacking []string) string {
 	}
 	slices.Sort(unused)
 
-	also := fmt.Sprintf(", and one for %s, which %s does not have", condition.Few(unused, len(unused)), j.stream)
+	also := fmt.Sprintf(", and one for %s, which %s does not have", wording.Few(unused, 5), j.stream)
 	if unused == nil {
 		also = ""
 		lacking = slices.DeleteFunc(lacking, func(name string) bool { return c.needs.hasLimit(j.stream, name) })
@@ -226,5 +227,5 @@ func (c *Checker) unlisted(j *join, lacking []string) string {
 
 	return fmt.Sprintf("%s has no row for %s%s.\nA rule that joins this table may miss these devices. Add their rows, or "+
 		"correct a name that is old or mistyped. For a device that needs no limit, leave that cell empty",
-		j.table, condition.Few(lacking, len(lacking)), also)
+		j.table, wording.Few(lacking, 5), also)
 }

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/output"
 	"signalbox/core/reference/rowsource"
 	"signalbox/engine/static/keyed"
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 // Conditions reports the polled tables that are not loaded, that have advice, or whose polls fail. It reads only
@@ -44,7 +44,7 @@ func describeRows(t *keyed.State, now time.Time) string {
 		return "It has never been loaded."
 	}
 
-	kept := "It keeps its " + output.Count(t.Len, "row")
+	kept := "It keeps its " + wording.Count(t.Len, "row")
 	if t.Failure.LastGood == 0 { // the last good poll was before a restart or a change of leader
 		since := time.UnixMicro(t.Failure.Since)
 		return fmt.Sprintf("%s from before %s, over %s ago.", kept, condition.Time(since), age(since, now))
@@ -56,11 +56,11 @@ func describeRows(t *keyed.State, now time.Time) string {
 func age(of, now time.Time) string {
 	switch d := max(0, now.Sub(of)); {
 	case d < 2*time.Minute:
-		return output.Count(int(d.Seconds()), "second")
+		return wording.Count(int(d.Seconds()), "second")
 	case d < 2*time.Hour:
-		return output.Count(int(d.Minutes()), "minute")
+		return wording.Count(int(d.Minutes()), "minute")
 	default:
-		return output.Count(int(d.Hours()), "hour")
+		return wording.Count(int(d.Hours()), "hour")
 	}
 }
 

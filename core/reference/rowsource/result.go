@@ -14,6 +14,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 // maxQuoted is how many bytes of a value an error shows.
@@ -41,7 +42,7 @@ func newResult(r Request, names []string) (*result, error) {
 		place := slices.IndexFunc(names, matches)
 		if place < 0 {
 			return nil, fmt.Errorf("the result has no column %s, only %s; select it, or rename one with AS",
-				f.Name, condition.Few(names, len(names)))
+				f.Name, wording.Few(names, 5))
 		}
 		if slices.ContainsFunc(names[place+1:], matches) {
 			return nil, fmt.Errorf("the result has two columns named %s; select only one", f.Name)

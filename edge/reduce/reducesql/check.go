@@ -12,6 +12,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/internal/wording"
 )
 
 // FitsMappings returns an error if the SQL would get no samples from an agent's mappings, would refuse them, or reads
@@ -39,7 +40,7 @@ func (p *Program) FitsMappings(mappings []decode.Mapping) error {
 
 	for _, r := range p.catalog.Relations {
 		if r.Kind == ddl.KindStream && !Contains(mapped, r.Name) {
-			return fmt.Errorf("reduce: no mapping writes the stream %s; they write %s", r.Name, ddl.Few(mapped, maxNamed))
+			return fmt.Errorf("reduce: no mapping writes the stream %s; they write %s", r.Name, wording.Few(mapped, maxNamed))
 		}
 	}
 
@@ -121,7 +122,7 @@ func (p *Program) Starved(core *ddl.Catalog, earlier *Program) (warnings []strin
 
 		if readers := readersOf(core, r); readers != nil {
 			warnings = append(warnings, fmt.Sprintf("the agent will not send %s, so in the core the input of %s stops; "+
-				"send it with reduce, or read a stream that is sent", r.Name, ddl.Few(readers, maxNamed)))
+				"send it with reduce, or read a stream that is sent", r.Name, wording.Few(readers, maxNamed)))
 		}
 	}
 	return warnings

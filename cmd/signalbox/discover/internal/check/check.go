@@ -18,6 +18,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/sql"
 	"signalbox/internal/lists"
+	"signalbox/internal/wording"
 )
 
 // minWrappedNegative is the lowest 16-bit value that may be a negative number read without its sign.
@@ -251,7 +252,7 @@ func invalidatedValues(in *Input) (out []model.Finding, err error) {
 			out = append(out,
 				model.Findingf("stream `%s`: for %s, a status field in the latest message marks the reading as "+
 					"invalid, so the tables and alerts ignore %s there. If these values are usable, delete this "+
-					"condition from pipeline.sql and rules.yaml: %s", s.Name, prose.Count(rows.Len, "device"),
+					"condition from pipeline.sql and rules.yaml: %s", s.Name, wording.Count(rows.Len, "device"),
 					traits.ColumnList(byCondition[condition]),
 					condition))
 		}

@@ -10,6 +10,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 	"signalbox/engine"
 	"signalbox/engine/sql"
+	"signalbox/internal/wording"
 )
 
 // stalledTime reports an event time that does not advance while values change, so the latest value is unknown.
@@ -66,7 +67,7 @@ func devicesWithoutRows(in *Input) (out []model.Finding, err error) {
 			model.Findingf("stream `%s`: only %d of %s appear on the dashboard. The others are treated as expired, "+
 				"because their timestamps are too old (e.g. %s). Set their clocks, or use the time of receipt: "+
 				"set time: {from: received} on the mapping in edge.yaml",
-				s.Name, n, prose.Count(all, "device"),
+				s.Name, n, wording.Count(all, "device"),
 				slices.MinFunc(e.Times, time.Time.Compare).UTC().Format(time.DateOnly)))
 	}
 	return out, err

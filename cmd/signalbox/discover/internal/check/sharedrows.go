@@ -14,6 +14,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/prose"
 	"signalbox/cmd/signalbox/discover/internal/traits"
 	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/internal/wording"
 )
 
 // These checks test the readings against the rule that one row is one device, however the key was chosen.
@@ -24,7 +25,7 @@ const minRounds = 3
 // overwrittenReadings finds readings of which only one would be kept.
 func overwrittenReadings(s *model.Stream, e *model.Readings, keys []int) string {
 	if n := e.Collisions(keys); n > 0 {
-		return mixedDevicesText(s, "one message had different values for the same timestamp ("+prose.Count(n,
+		return mixedDevicesText(s, "one message had different values for the same timestamp ("+wording.Count(n,
 			"reading")+"), of which only the last is shown", nil)
 	}
 	return ""

@@ -15,6 +15,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/traits"
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 	"signalbox/edge/decode"
+	"signalbox/internal/wording"
 )
 
 // These checks find unused device timestamps by their values, whatever their name or format.
@@ -35,7 +36,7 @@ func missingTimestamps(s *model.Stream, faults []decode.Fault) []model.Finding {
 			return oneFinding("stream `%s`: %s had no usable timestamp, and got the time of receipt instead. "+
 				"That is fine if they arrive promptly. If their timestamp is in another field, add a second mapping "+
 				"to edge.yaml that reads it, with a `where` filter that selects those messages. (Detail: %s)", s.Name,
-				prose.Count(int(f.Count),
+				wording.Count(int(f.Count),
 					"reading"), prose.Clean(model.PlainDetail(f.Detail), 160))
 		}
 	}

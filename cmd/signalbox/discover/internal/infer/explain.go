@@ -7,6 +7,7 @@ import (
 
 	"signalbox/cmd/signalbox/discover/internal/model"
 	"signalbox/cmd/signalbox/discover/internal/prose"
+	"signalbox/internal/wording"
 )
 
 // Products lists the profiles that matched.
@@ -66,7 +67,7 @@ func (plan *Plan) describeProblems(keep func(model.Finding) bool) string {
 
 	for _, u := range plan.Unread {
 		skipped = append(skipped,
-			fmt.Sprintf("topic `%s` (%s): %s", prose.Clean(u.Topic, 80), prose.Count(u.Messages, "message"),
+			fmt.Sprintf("topic `%s` (%s): %s", prose.Clean(u.Topic, 80), wording.Count(u.Messages, "message"),
 				prose.Clean(u.Why, prose.MaxListLength)))
 	}
 

@@ -7,6 +7,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/prose"
 	"signalbox/edge/decode"
 	"signalbox/engine/column"
+	"signalbox/internal/wording"
 )
 
 // Loss is a value that no mapping reads.
@@ -26,14 +27,14 @@ func (l Loss) String() string {
 	topic := prose.Clean(l.Topic, 60)
 	if l.Key == WholeMessage {
 		return fmt.Sprintf("the mapping rejects %s, for example on topic `%s`, because %s",
-			prose.Count(l.Count, "message"), topic, ExplainFault(l.Reason, prose.Clean(l.Value, 200)))
+			wording.Count(l.Count, "message"), topic, ExplainFault(l.Reason, prose.Clean(l.Value, 200)))
 	}
 	if l.Value == NotInSchema {
 		return fmt.Sprintf("a field on topic `%s` that your .proto file does not define (update that file first)",
 			topic)
 	}
 	return fmt.Sprintf("field `%s` on topic `%[3]s` (e.g. `%[2]s`, seen %[4]s)",
-		prose.Clean(l.Key, 40), prose.Clean(l.Value, 40), topic, prose.Count(l.Count, "time"))
+		prose.Clean(l.Key, 40), prose.Clean(l.Value, 40), topic, wording.Count(l.Count, "time"))
 }
 
 // Trial is the output of the agent's decoder for the messages.

@@ -15,6 +15,7 @@ import (
 
 	"signalbox/engine/sql"
 	"signalbox/internal/lists"
+	"signalbox/internal/wording"
 )
 
 // Clean makes text safe for a comment or terminal: one line, no control characters, at most limit characters.
@@ -96,9 +97,9 @@ func QuoteNames(names []string) string { return Join(names, sql.QuoteName) }
 
 func Duration(d time.Duration) string {
 	if d < time.Hour || d%time.Hour != 0 {
-		return Count(int(d.Minutes()), "minute")
+		return wording.Count(int(d.Minutes()), "minute")
 	}
-	return Count(int(d.Hours()), "hour")
+	return wording.Count(int(d.Hours()), "hour")
 }
 
 // Gap formats a measured duration to the second.
@@ -106,13 +107,13 @@ func Gap(d time.Duration) string {
 	seconds := int(d.Round(time.Second).Seconds())
 	var parts []string
 	if hours := seconds / 3600; hours > 0 {
-		parts = append(parts, Count(hours, "hour"))
+		parts = append(parts, wording.Count(hours, "hour"))
 	}
 	if minutes := seconds / 60 % 60; minutes > 0 {
-		parts = append(parts, Count(minutes, "minute"))
+		parts = append(parts, wording.Count(minutes, "minute"))
 	}
 	if seconds%60 > 0 || parts == nil {
-		parts = append(parts, Count(seconds%60, "second"))
+		parts = append(parts, wording.Count(seconds%60, "second"))
 	}
 	return strings.Join(parts, " ")
 }
@@ -194,11 +195,4 @@ func Title(name string) string {
 	r := []rune(strings.ReplaceAll(name, "_", " "))
 	r[0] = unicode.ToUpper(r[0])
 	return string(r)
-}
-
-func Count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

@@ -10,6 +10,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/prose"
 	"signalbox/edge/decode"
 	"signalbox/engine/sql"
+	"signalbox/internal/wording"
 )
 
 // commentColumn is where trailing comments are aligned.
@@ -113,7 +114,7 @@ func (f *Input) writeIgnored(b *strings.Builder) {
 }
 
 func (f *Input) provenance() string {
-	return fmt.Sprintf("Inferred from %s on %s.", prose.Count(f.Messages, "message"), prose.Count(f.Topics, "topic"))
+	return fmt.Sprintf("Inferred from %s on %s.", wording.Count(f.Messages, "message"), wording.Count(f.Topics, "topic"))
 }
 
 // WriteMapping writes one entry of the mappings list.
@@ -123,7 +124,7 @@ func WriteMapping(t *model.Draft, b *strings.Builder) {
 	for _, s := range t.Samples {
 		topics[s.Topic] = true
 	}
-	heading := prose.Count(len(topics), "topic") + ", such as " + prose.Clean(t.Samples[0].Topic, 60)
+	heading := wording.Count(len(topics), "topic") + ", such as " + prose.Clean(t.Samples[0].Topic, 60)
 	if t.Profile != nil {
 		heading = t.Profile.Name + ": " + heading
 	}
