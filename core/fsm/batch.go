@@ -185,4 +185,5 @@ func (m *Machine) reject(rows []rejection) {
 
 const maxRejectedText = 1 << 10
 
+// clip may split a character. Its result is replicated, so it cannot become wording.Shorten without a feature level.
 func clip(s string) string { return s[:min(len(s), maxRejectedText)] }

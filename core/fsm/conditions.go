@@ -13,6 +13,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 // A condition is a problem that an operator should know about (see package condition). The state machine carries those
@@ -32,7 +33,7 @@ func ConditionRow(c condition.Condition, active bool, now time.Time) []column.Da
 	info := c.Code.Info()
 	return []column.Datum{column.I64(now.UnixMicro()), column.Str(string(c.Code)), column.Str(string(info.Class)),
 		column.Str(c.Subject), {I: c.Since.UnixMicro(), Null: c.Since.IsZero()},
-		column.Str(condition.Shorten(c.Message, maxRowMessageBytes)), column.Str(info.Remedy),
+		column.Str(wording.Shorten(c.Message, maxRowMessageBytes)), column.Str(info.Remedy),
 		column.Bool(active), column.Bool(active && c.Notifies(now))}
 }
 

@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"signalbox/engine/alert"
+	"signalbox/internal/wording"
 	"signalbox/sinks/row"
 )
 
@@ -234,7 +235,7 @@ func clip(text string, most int) string {
 	if len(text) <= most {
 		return text
 	}
-	return strings.ToValidUTF8(text[:most-len("…")], "") + "…"
+	return wording.Shorten(text, most-len("…"))
 }
 
 // printable removes invalid UTF-8 and all control characters except newlines. A device can put anything into a label,

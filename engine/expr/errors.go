@@ -49,7 +49,8 @@ func errDatetimeOverflow(what string) *Error {
 	return runtimeErr("DATETIME_OVERFLOW", "22008", "datetime operation overflow: %s", what)
 }
 
-// clip shortens a value for use in an error message.
+// clip shortens a value for use in an error message. It may split a character. Such messages are replicated, so it
+// cannot become wording.Shorten without a feature level.
 func clip(s string) string {
 	const limit = 80
 	if len(s) <= limit {

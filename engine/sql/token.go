@@ -1,6 +1,10 @@
 package sql
 
-import "strings"
+import (
+	"strings"
+
+	"signalbox/internal/wording"
+)
 
 // kind is the lexical kind of a token.
 type kind uint8
@@ -62,18 +66,8 @@ func (t *token) describe() string {
 	return "'" + clip(t.val) + "'"
 }
 
-// clip shortens a text for an error message to 40 bytes, at a character boundary.
-func clip(s string) string {
-	const most = 40
-	if len(s) <= most {
-		return s
-	}
-	cut := most
-	for cut > 0 && s[cut]&0xC0 == 0x80 {
-		cut--
-	}
-	return s[:cut] + "…"
-}
+// clip shortens a text for an error message.
+func clip(s string) string { return wording.Shorten(s, 40) }
 
 // clauseWords is the word set of the keywords that begin the next clause or operator. They are never an alias without
 // AS.

@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -124,14 +123,6 @@ func (c Condition) Notifies(now time.Time) bool {
 
 	expires := info.Kind == Event || info.Class == Lost
 	return !expires || now.Sub(c.Last) < AlertFor
-}
-
-// Shorten truncates a string to about limit bytes of valid UTF-8.
-func Shorten(s string, limit int) string {
-	if len(s) > limit {
-		s = s[:limit] + "…"
-	}
-	return strings.ToValidUTF8(s, "")
 }
 
 // Time formats a time for a message.

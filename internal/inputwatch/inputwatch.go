@@ -14,6 +14,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 const (
@@ -207,7 +208,7 @@ func (d *Device) Refused(c *Column, code condition.Code, why string) {
 	// Refresh the example once a second, because an old example could still quote data after a forget.
 	if e := c.Evidence; e.Code != code || e.Last != d.Seen {
 		e.Code = code
-		e.Detail = strings.Clone(condition.Shorten(why, maxDetailBytes))
+		e.Detail = strings.Clone(wording.Shorten(why, maxDetailBytes))
 	}
 
 	c.Evidence.NeverUsable = false

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	paho "github.com/eclipse/paho.mqtt.golang"
+
+	"signalbox/internal/wording"
 )
 
 const (
@@ -343,10 +345,4 @@ func (f flight) wasIgnored(ctx context.Context) bool {
 }
 
 // shortened truncates a long topic for use in an error or a condition.
-func shortened(topic string) string {
-	const most = 200
-	if len(topic) <= most {
-		return topic
-	}
-	return fmt.Sprintf("%.*s…", most, topic)
-}
+func shortened(topic string) string { return wording.Shorten(topic, 200) }

@@ -26,3 +26,12 @@ func FewOf(names []string, most, total int) string {
 	}
 	return list
 }
+
+// Shorten cuts a string that is longer than limit bytes, and appends an ellipsis. The result is valid UTF-8: a split
+// character is dropped, like any other invalid bytes.
+func Shorten(s string, limit int) string {
+	if len(s) > limit {
+		s = s[:limit] + "…"
+	}
+	return strings.ToValidUTF8(s, "")
+}

@@ -17,3 +17,11 @@ func TestCountsAndLists(t *testing.T) {
 		}
 	}
 }
+
+func TestShorten(t *testing.T) {
+	for s, want := range map[string]string{"abcd": "abcd", "abcde": "abcd…", "abcä": "abc…", "abäc": "abä…", "a\xffb": "ab"} {
+		if got := Shorten(s, 4); got != want {
+			t.Errorf("%q: %q, want %q", s, got, want)
+		}
+	}
+}

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/internal/condition"
 	"signalbox/internal/httpcall"
+	"signalbox/internal/wording"
 	"signalbox/sinks"
 )
 
@@ -217,13 +217,13 @@ func (s *sender) hasMissedDatabase(r *request, status int, body []byte) bool {
 func (s *sender) describeAnswer(r *request, res *http.Response, body []byte) string {
 	text := s.host
 	if r.target != "" {
-		text += ", for " + condition.Shorten(r.target, maxShownTarget) + ","
+		text += ", for " + wording.Shorten(r.target, maxShownTarget) + ","
 	}
 	text += " answered " + httpcall.Excerpt(res.Status, []byte(s.secrets.hide(string(body))))
 
 	if to, err := res.Location(); err == nil && res.StatusCode/100 == 3 {
 		shown := url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path}
-		text += " (a redirect to " + condition.Shorten(s.secrets.hide(shown.String()), maxShownTarget) + ", which is not followed)"
+		text += " (a redirect to " + wording.Shorten(s.secrets.hide(shown.String()), maxShownTarget) + ", which is not followed)"
 	}
 	return text
 }

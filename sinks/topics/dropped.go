@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 	"signalbox/sinks/commands"
 )
 
@@ -112,7 +113,7 @@ func (d *droppedRows) conditions(terms Terms) (list []condition.Condition) {
 func (d *drops) describeStale(table string) string {
 	var names []string
 	for _, topic := range slices.Backward(d.staleTopics) {
-		name := condition.Shorten(topic.name, maxReportedTopicBytes)
+		name := wording.Shorten(topic.name, maxReportedTopicBytes)
 		if topic.newerTable != table {
 			name += fmt.Sprintf(" (after a command of %s)", topic.newerTable)
 		}

@@ -105,7 +105,7 @@ func decodeConditions(agent, encoded string, canPark bool, now time.Time) (list 
 		}
 
 		c.Subject = "agent " + agent
-		c.Message = c.Subject + ": " + condition.Shorten(c.Message, maxAgentMessageBytes)
+		c.Message = c.Subject + ": " + wording.Shorten(c.Message, maxAgentMessageBytes)
 		c.Folded = 0
 		c.Since = cmp.Or(c.Since, now)
 		if c.Last.After(now) {

@@ -12,6 +12,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
 	"signalbox/internal/inputwatch"
+	"signalbox/internal/wording"
 )
 
 type rejectionKey struct {
@@ -104,7 +105,7 @@ func (c *Checker) rejectionConditions() (list []condition.Condition) {
 
 		if key.code == condition.InputEvicted {
 			list = append(list, condition.New(key.code, subject, "The %s is incomplete or out of date: %s",
-				subject, condition.Shorten(r.detail, maxDetailBytes)).At(last))
+				subject, wording.Shorten(r.detail, maxDetailBytes)).At(last))
 			continue
 		}
 
@@ -118,7 +119,7 @@ func (c *Checker) rejectionConditions() (list []condition.Condition) {
 		}
 
 		list = append(list, condition.New(key.code, subject, "The %s has rejected at least %s%s, the last at %s: %s",
-			subject, rows, of, condition.Time(last), condition.Shorten(r.detail, maxDetailBytes)).At(last))
+			subject, rows, of, condition.Time(last), wording.Shorten(r.detail, maxDetailBytes)).At(last))
 	}
 
 	slices.SortFunc(list, func(a, b condition.Condition) int { return cmp.Compare(a.Message, b.Message) })
@@ -157,7 +158,7 @@ func (c *Checker) noteFailure(x *engine.Refused) {
 
 	// Keep the example fresh: an old one could still quote a device after `forget`.
 	if f.Last != c.now {
-		f.Detail = condition.Shorten(x.Detail, maxDetailBytes)
+		f.Detail = wording.Shorten(x.Detail, maxDetailBytes)
 	}
 	f.Failed++
 	f.Last = c.now

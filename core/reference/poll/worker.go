@@ -11,7 +11,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/static/keyed"
-	"signalbox/internal/condition"
+	"signalbox/internal/wording"
 )
 
 const (
@@ -186,7 +186,7 @@ func (w *worker) recordFailure(ctx context.Context, t *keyed.State, began time.T
 		f.Polls = failuresToAlert
 	}
 
-	f.Cause = "on " + w.Node + ": " + condition.Shorten(cause.Error(), maxCauseBytes)
+	f.Cause = "on " + w.Node + ": " + wording.Shorten(cause.Error(), maxCauseBytes)
 	if f.Polls == t.Failure.Polls && (f.Cause == t.Failure.Cause || time.Since(w.recorded) < newCauseEvery) {
 		return
 	}

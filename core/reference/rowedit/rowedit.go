@@ -15,8 +15,8 @@ import (
 	"signalbox/engine/column/text"
 	"signalbox/engine/sql"
 	"signalbox/engine/static/keyed"
-	"signalbox/internal/condition"
 	"signalbox/internal/errcode"
+	"signalbox/internal/wording"
 )
 
 // Request has the fields of api.RowEdit, which documents them.
@@ -225,7 +225,7 @@ func (p *parsed) describe(values cells) string {
 		f := p.table.Schema.Fields[i]
 		shown := "NULL"
 		if !values[i].Null {
-			shown = condition.Shorten(text.Of(f.Type, values[i]), maxQuoted)
+			shown = wording.Shorten(text.Of(f.Type, values[i]), maxQuoted)
 		}
 		parts = append(parts, f.Name+" = "+shown)
 	}

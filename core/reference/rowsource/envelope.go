@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/internal/condition"
 	"signalbox/internal/wording"
 )
 
@@ -78,7 +77,7 @@ func (e envelope) onlyList() (string, error) {
 }
 
 func (e envelope) describe() string {
-	return "the fields " + condition.Shorten(wording.FewOf(e.fields(), 5, len(e)), 3*maxQuoted)
+	return "the fields " + wording.Shorten(wording.FewOf(e.fields(), 5, len(e)), 3*maxQuoted)
 }
 
 // unwrap returns the list at a path such as data.items, or the only list if path is "". It collects the paging fields

@@ -13,7 +13,6 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/internal/condition"
 	"signalbox/internal/wording"
 )
 
@@ -125,7 +124,7 @@ func (r *result) convert(value any, to column.Type, parse func(string) (column.D
 
 	d, ok := parse(text)
 	if !ok || (to.Kind == column.String && !utf8.ValidString(text)) {
-		return d, fmt.Errorf("%q is not %s", condition.Shorten(text, maxQuoted), to)
+		return d, fmt.Errorf("%q is not %s", wording.Shorten(text, maxQuoted), to)
 	}
 	if to.Kind == column.Timestamp && lacksZone(text) {
 		return d, fmt.Errorf("%q has no time zone; in PostgreSQL, select it with AT TIME ZONE 'UTC' or the name of "+
