@@ -36,11 +36,11 @@ func AdHoc(q *sql.Query, cat Catalog, opt Options, d Dialect, interrupt func() e
 		}
 	}()
 
-	err = try(func() { out = a.analyze(q) })
+	err = expr.Try(func() { out = a.analyze(q) })
 	return out, err
 }
 
-// interrupted is the panic value for an interrupt. It is not an *expr.Error, so try does not catch it and the planner
+// interrupted is the panic value for an interrupt. It is not an *expr.Error, so expr.Try does not catch it and the planner
 // does not attempt an alternative.
 type interrupted struct{ cause error }
 

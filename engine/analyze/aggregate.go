@@ -138,7 +138,7 @@ func (s *selection) outerAggregates(e sql.Expr) []*sql.Call {
 		}
 		for _, c := range findCalls(sel.Where, isAggregate) {
 			probe := *s.b
-			if len(c.Args) > 0 && try(func() { probe.bindAll(unalias(c.Args)) }) == nil {
+			if len(c.Args) > 0 && expr.Try(func() { probe.bindAll(unalias(c.Args)) }) == nil {
 				out = append(out, c)
 			}
 		}
@@ -443,7 +443,7 @@ func takesIgnoreNulls(name string) bool {
 func (b *binder) aggFilter(e sql.Expr) expr.Expr {
 	b.clause = "FILTER"
 	var x expr.Expr
-	if err := try(func() { x = b.condition(e) }); err != nil {
+	if err := expr.Try(func() { x = b.condition(e) }); err != nil {
 		if bad := err.(*expr.Error); bad.Condition == "DATATYPE_MISMATCH.FILTER_NOT_BOOLEAN" {
 			bad.Condition = "INVALID_AGGREGATE_FILTER.NOT_BOOLEAN"
 			bad.SQLState = "42903"
@@ -465,7 +465,7 @@ func (b *binder) countArgs(star *sql.Star, c *sql.Call) (args []sql.Expr) {
 		return nil
 	case legacy:
 		star = &sql.Star{Pos: star.Pos, Qualifier: star.Qualifier}
-		if err := try(func() { b.star(star) }); err != nil {
+		if err := expr.Try(func() { b.star(star) }); err != nil {
 			return nil
 		}
 	}

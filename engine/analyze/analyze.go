@@ -20,7 +20,7 @@ import (
 func Query(q *sql.Query, cat Catalog, opt Options) (*plan.Query, error) {
 	a := begin(cat, opt)
 	var out *plan.Query
-	err := try(func() { out = a.analyze(q) })
+	err := expr.Try(func() { out = a.analyze(q) })
 	return out, err
 }
 

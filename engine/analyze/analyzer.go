@@ -68,7 +68,7 @@ func (a *analyzer) succeeds(f func()) bool {
 		return true
 	}
 
-	err := try(f)
+	err := expr.Try(f)
 	if err != nil && !slices.ContainsFunc(a.errs, func(have error) bool { return have.Error() == err.Error() }) {
 		a.errs = append(a.errs, err)
 	}
@@ -223,7 +223,7 @@ func (a *analyzer) attempt(f func()) error {
 	collect := a.collectErrors
 	a.collectErrors = false
 	defer func() { a.collectErrors = collect }()
-	return try(f)
+	return expr.Try(f)
 }
 
 // resolves runs f and reports whether all its columns could be resolved. Any other error ends the analysis.

@@ -410,6 +410,6 @@ func (b *binder) groupingBit(pos sql.Pos, shift int) expr.Expr {
 
 // try binds e and returns the error instead of panicking, for callers that have an alternative.
 func (b *binder) try(e sql.Expr) (x expr.Expr, err error) {
-	err = try(func() { x = b.bind(e) })
+	err = expr.Try(func() { x = b.bind(e) })
 	return x, err
 }

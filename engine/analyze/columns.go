@@ -141,7 +141,7 @@ func (g *grouping) refuseUngrouped(e *sql.Ident) {
 	probe := *g.input
 	probe.names = nil
 	probe.scope.row = nil
-	if try(func() { probe.ident(e) }) == nil {
+	if expr.Try(func() { probe.ident(e) }) == nil {
 		panic(g.input.missingAggregation(e.Pos, strings.Join(e.Parts, "."), len(g.texts) == 0))
 	}
 }

@@ -22,22 +22,7 @@ func fail(pos sql.Pos, condition, state, format string, args ...any) error {
 }
 
 // The planner reports an error by panicking with an *expr.Error, so that error handling does not obscure its logic. The
-// panic never leaves the package, because every entry point catches it with try.
-
-// try runs a part of the planner and returns its error.
-func try(f func()) (err error) {
-	defer func() {
-		switch p := recover().(type) {
-		case nil:
-		case *expr.Error:
-			err = p
-		default:
-			panic(p)
-		}
-	}()
-	f()
-	return nil
-}
+// panic never leaves the package, because every entry point catches it with expr.Try.
 
 // check panics if err, which comes from another package, is not nil. An error without a position gets pos.
 func check(pos sql.Pos, err error) {

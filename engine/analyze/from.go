@@ -179,7 +179,7 @@ func (a *analyzer) values(v *sql.Values, sc scope) *rel {
 
 	a.mark(n, v.Pos)
 	var out *rel
-	if try(func() { out = newRel(n, "").renamed(v.Alias) }) != nil {
+	if expr.Try(func() { out = newRel(n, "").renamed(v.Alias) }) != nil {
 		panic(inPhase(expr.Parse, fail(v.Pos, "INVALID_INLINE_TABLE.NUM_COLUMNS_MISMATCH", "42000",
 			"%s names %d columns, but VALUES has %d", v.Alias.Name, len(v.Alias.Columns), len(n.Out.Fields))))
 	}

@@ -385,7 +385,7 @@ func (m *joinBuilder) attachOne(e sql.Expr) {
 
 	// Neither side is enough. If both together are not either, report the unknown column.
 	b := &binder{a: m.a, scope: m.scope, rel: m.both(), clause: "ON"}
-	if try(func() { b.planWithOuterRow(queryOf(e)) }) != nil {
+	if expr.Try(func() { b.planWithOuterRow(queryOf(e)) }) != nil {
 		panic(first)
 	}
 	panic(fail(e.Position(), "UNSUPPORTED_SUBQUERY_EXPRESSION_CATEGORY.UNSUPPORTED_CORRELATED_EXPRESSION_IN_JOIN_CONDITION", "0A000",

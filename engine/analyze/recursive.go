@@ -24,7 +24,7 @@ func (a *analyzer) recursive(c cte, t *sql.Table) *rel {
 	// Anything but a plain UNION must not refer to itself.
 	if !ok || union.Kind != sql.Union || !plain {
 		var r *rel
-		err := try(func() { r = a.nested.query(c.query, inside) })
+		err := expr.Try(func() { r = a.nested.query(c.query, inside) })
 		if self.used > 0 {
 			panic(fail(c.query.Pos, "INVALID_RECURSIVE_CTE", "42836",
 				"a recursive query must be SELECT … UNION [ALL] SELECT …, where the second SELECT reads `%s`", c.name))
@@ -34,7 +34,7 @@ func (a *analyzer) recursive(c cte, t *sql.Table) *rel {
 	}
 
 	var anchor *rel
-	err := try(func() { anchor = a.nested.query(&sql.Query{Pos: union.Left.Position(), Body: union.Left}, inside) })
+	err := expr.Try(func() { anchor = a.nested.query(&sql.Query{Pos: union.Left.Position(), Body: union.Left}, inside) })
 	if self.used > 0 {
 		panic(fail(c.query.Pos, "INVALID_RECURSIVE_CTE", "42836", "the first part of a recursive query may not read `%s`", c.name))
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
+	"signalbox/engine/expr"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"
 	"signalbox/internal/lists"
@@ -14,7 +15,7 @@ import (
 // raises a specific error instead. what describes the call in the message, and condition is the sub-condition of
 // UNSUPPORTED_FEATURE.
 func (s *selection) bindWithoutAliases(c *sql.Call, what, condition string, bind func()) {
-	err := try(bind)
+	err := expr.Try(bind)
 	if err == nil {
 		return
 	}

@@ -168,7 +168,7 @@ func (p *spanPlan) cutSpans(r *rel) *rel {
 func (p *spanPlan) arguments(b *binder) (time int, args [][]expr.Expr, ok bool) {
 	time = -1
 	unusable := false // whether the time of any call is not the common column
-	err := try(func() {
+	err := expr.Try(func() {
 		for _, c := range p.calls {
 			bound := b.bindAll(c.Args)
 			args = append(args, bound)
@@ -225,7 +225,7 @@ func (x *spanCutter) collectDependencies() {
 func (x *spanCutter) inspect(e sql.Expr, group bool) {
 	if c, ok := e.(*sql.Call); ok && isTimeWindow(c) {
 		x.session = x.session || c.Name == "session_window"
-		if x.session || try(func() { x.addWindowSteps(x.b.timeWindow(c)) }) == nil {
+		if x.session || expr.Try(func() { x.addWindowSteps(x.b.timeWindow(c)) }) == nil {
 			return
 		}
 	}

@@ -231,7 +231,7 @@ func (b *binder) gapText(pos sql.Pos, text string, t expr.Expr) expr.Expr {
 	}
 
 	var v int64
-	err := try(func() { v = fixedInterval(pos, text) })
+	err := expr.Try(func() { v = fixedInterval(pos, text) })
 	if err != nil && err.(*expr.Error).Condition == "CANNOT_PARSE_INTERVAL" {
 		return expr.NewLiteral(column.Of(column.IntervalDT), column.NullDatum)
 	}

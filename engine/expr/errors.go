@@ -7,6 +7,22 @@ import (
 	"signalbox/engine/column"
 )
 
+// Try runs f, and returns the *Error with which f panics, if it does. Other panics continue. It is for planners, which
+// report errors by panicking so that error handling does not obscure their logic.
+func Try(f func()) (err error) {
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+		case *Error:
+			err = p
+		default:
+			panic(p)
+		}
+	}()
+	f()
+	return nil
+}
+
 // analysisErr builds an error that Spark would raise while it analyses a query.
 func analysisErr(cond, state, format string, args ...any) *Error {
 	return &Error{Phase: Analysis, Condition: cond, SQLState: state, Message: fmt.Sprintf(format, args...)}

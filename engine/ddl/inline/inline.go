@@ -74,7 +74,7 @@ func Expand[T sql.Node](x *Expander, n T) (out T, err error) {
 	if !x.Calls(n) {
 		return n, nil
 	}
-	err = try(func() { out = x.expand(n).(T) })
+	err = expr.Try(func() { out = x.expand(n).(T) })
 	return out, x.Locate(err)
 }
 
@@ -150,19 +150,4 @@ func failWith(pos sql.Pos, err error) {
 		placed.Col = pos.Col
 	}
 	panic(&placed)
-}
-
-// try runs f, and returns the error that it raised with fail or failWith. Other panics pass through.
-func try(f func()) (err error) {
-	defer func() {
-		switch p := recover().(type) {
-		case nil:
-		case *expr.Error:
-			err = p
-		default:
-			panic(p)
-		}
-	}()
-	f()
-	return nil
 }

@@ -72,7 +72,7 @@ func (x *Expander) compiled(f *Function) *template {
 
 	t := &template{Function: f}
 	x.compiling = append(x.compiling, f.Name)
-	t.err = x.Locate(try(func() { x.compile(t) }))
+	t.err = x.Locate(expr.Try(func() { x.compile(t) }))
 	x.compiling = x.compiling[:len(x.compiling)-1]
 
 	if x.templates == nil {

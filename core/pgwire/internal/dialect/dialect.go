@@ -87,19 +87,10 @@ func failure(state, format string, args ...any) *expr.Error {
 	return &expr.Error{Phase: expr.Runtime, Condition: "POSTGRES", SQLState: state, Message: fmt.Sprintf(format, args...)}
 }
 
-// try runs f, and returns the *expr.Error with which f panics, if it does. Other panics continue.
-func try(f func()) (err *expr.Error) {
-	defer func() {
-		switch p := recover().(type) {
-		case nil:
-		case *expr.Error:
-			err = p
-		default:
-			panic(p)
-		}
-	}()
-	f()
-	return nil
+// try is expr.Try with the concrete type of the error.
+func try(f func()) *expr.Error {
+	err, _ := expr.Try(f).(*expr.Error)
+	return err
 }
 
 // must returns the result of a call into package expr, or panics with its error.
