@@ -89,27 +89,10 @@ func plateau(at func(int64) (column.Datum, bool), probe int64) (start, end int64
 	label, ok := at(probe)
 	// distanceToNext returns how far from probe the value first differs, going back (-1) or forward (1).
 	distanceToNext := func(direction int64) int64 {
-		isSame := func(distance int64) bool {
+		return civil.Reach(maxPeriod, func(distance int64) bool {
 			d, ok := at(probe + direction*distance)
 			return ok && d.I == label.I && d.F == label.F && d.S == label.S
-		}
-
-		inside := int64(0)
-		outside := int64(1)
-		// Search outwards in doubling steps before bisecting, because a value such as the hour of the day repeats.
-		for outside <= maxPeriod && isSame(outside) {
-			inside = outside
-			outside = 2 * outside
-		}
-
-		for outside-inside > 1 {
-			if middle := (inside + outside) / 2; isSame(middle) {
-				inside = middle
-			} else {
-				outside = middle
-			}
-		}
-		return outside
+		})
 	}
 
 	before := distanceToNext(-1)

@@ -70,26 +70,10 @@ func (t Time) Step() int64 {
 
 	// reach returns the distance from probe to the nearest time with another value, in the direction 1 or -1.
 	reach := func(direction int64) int64 {
-		same := func(distance int64) bool {
+		return civil.Reach(1000*civil.Day, func(distance int64) bool {
 			other := t.at(probe + direction*distance)
 			return other.I == value.I && other.S == value.S
-		}
-
-		// Double the distance until the value differs, and then bisect.
-		inside := int64(0)
-		outside := int64(1)
-		for outside < 1000*civil.Day && same(outside) {
-			inside = outside
-			outside = 2 * outside
-		}
-		for outside-inside > 1 {
-			if middle := (inside + outside) / 2; same(middle) {
-				inside = middle
-			} else {
-				outside = middle
-			}
-		}
-		return outside
+		})
 	}
 
 	if step := reach(-1) + reach(1) - 1; step > 1 {
