@@ -9,6 +9,7 @@ import (
 
 	"signalbox/edge/decode/lineproto"
 	"signalbox/engine/column"
+	"signalbox/internal/civil"
 )
 
 // brokenLine is a line that could not be decoded, perhaps only because of one of its values.
@@ -141,7 +142,7 @@ func (d *Decoder) lineTime(stream []byte, n int64, hasTimestamp bool) (ns int64,
 	switch {
 	case !hasTimestamp:
 		ns, bad = d.receiveTime(d.mapping)
-	case n >= oldestTime*1e9 && n < newestTime*1e9: // a plausible time in ns needs no conversion
+	case n >= civil.OldestUnix*1e9 && n < civil.NewestUnix*1e9: // a plausible time in ns needs no conversion
 		d.stamps.found = true
 		return n, "", ""
 	default:

@@ -6,18 +6,13 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"signalbox/internal/civil"
 	"signalbox/internal/zone"
-)
-
-// Event times are accepted from 2015 to 2100. A clock that was never set shows 1970, 1980, 2000 or 2004. Within this
-// range, the magnitude of a number shows whether it counts seconds, milliseconds, microseconds or nanoseconds.
-const (
-	oldestTime = 1_420_070_400 // s, 2015-01-01
-	newestTime = 4_102_444_800 // s, 2100-01-01
 )
 
 var (
@@ -32,18 +27,20 @@ var (
 // data. One in 1970 comes from a clock that started at 0.
 func clockError(seconds int64) error {
 	const year = 365 * 24 * 3600
-	if seconds >= year && seconds < oldestTime {
+	if seconds >= year && seconds < civil.OldestUnix {
 		return errOld
 	}
 	return errClock
 }
 
-// units lists the units of numeric timestamps. digits is the number of decimals that resolve a nanosecond.
-var units = []struct {
+type timeUnit struct {
 	name   string
 	ns     int64
-	digits int
-}{{"s", 1e9, 9}, {"ms", 1e6, 6}, {"us", 1e3, 3}, {"ns", 1, 0}}
+	digits int // the number of decimals that resolve a nanosecond
+}
+
+// units lists the units of numeric timestamps.
+var units = []timeUnit{{"s", 1e9, 9}, {"ms", 1e6, 6}, {"us", 1e3, 3}, {"ns", 1, 0}}
 
 // parseTime parses a timestamp in any common form. It returns ns since 1970, and the unit that the timestamp was
 // written in.
@@ -113,20 +110,16 @@ func numberTime(text string) (ns int64, unit string, err error) {
 		return 0, "", errNotTime
 	}
 
-	for _, u := range units {
-		if perSecond := int64(1e9) / u.ns; n >= oldestTime*perSecond && n/perSecond < newestTime {
-			// Pad or cut the decimals, so that they count nanoseconds: .25 of a second becomes 250000000.
-			fraction = (fraction + "000000000")[:u.digits]
-			rest, _ := strconv.ParseInt("0"+fraction, 10, 64)
-			return n*u.ns + rest, u.name, nil
-		}
+	perSecond := civil.UnixUnit(n)
+	if seconds := n / perSecond; seconds < civil.OldestUnix || seconds >= civil.NewestUnix {
+		return 0, "", clockError(seconds)
 	}
+	u := units[slices.IndexFunc(units, func(u timeUnit) bool { return u.ns*perSecond == 1e9 })]
 
-	// No unit fits. Scale the number down to seconds to choose the error.
-	for n >= newestTime {
-		n /= 1000
-	}
-	return 0, "", clockError(n)
+	// Pad or cut the decimals, so that they count nanoseconds: .25 of a second becomes 250000000.
+	fraction = (fraction + "000000000")[:u.digits]
+	rest, _ := strconv.ParseInt("0"+fraction, 10, 64)
+	return n*u.ns + rest, u.name, nil
 }
 
 // layouts are tried on text whose zone has been cut off, and in which a space after a ten-character date has become T.
@@ -143,7 +136,7 @@ func textTime(text string, zone *time.Location, near int64) (int64, error) {
 			return 0, err
 		}
 	}
-	if s := t.Unix(); s < oldestTime || s >= newestTime {
+	if s := t.Unix(); s < civil.OldestUnix || s >= civil.NewestUnix {
 		return 0, clockError(s)
 	}
 	return t.UnixNano(), nil
@@ -397,7 +390,7 @@ func formattedTime(layout, text string, zone *time.Location, near int64) (int64,
 		t = inZone(t, zone, near)
 	}
 
-	if s := t.Unix(); s < oldestTime || s >= newestTime {
+	if s := t.Unix(); s < civil.OldestUnix || s >= civil.NewestUnix {
 		return 0, clockError(s)
 	}
 	return t.UnixNano(), nil

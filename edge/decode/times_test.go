@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/internal/civil"
 	"signalbox/internal/zone/zonetest"
 )
 
@@ -103,7 +104,7 @@ func TestClocksThatAreSet(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, c := range z.Changes[1:] {
-			if c.At < oldestTime || c.At >= newestTime {
+			if c.At < civil.OldestUnix || c.At >= civil.NewestUnix {
 				continue
 			}
 			for _, at := range []int64{c.At - 1801, c.At - 1, c.At, c.At + 1799} {

@@ -25,9 +25,15 @@ func fromUnix(s string) string {
 	}
 
 	whole, fraction, _ := strings.Cut(s, ".")
-	// The seconds have at most ten digits. Pad or cut what follows them to the six digits of the microseconds.
-	micros, _ := strconv.ParseInt((whole + fraction + "000000")[:min(len(whole), 10)+6], 10, 64)
-	return text.Timestamp(micros)
+	n, err := strconv.ParseInt(whole, 10, 64)
+	if err != nil {
+		return s
+	}
+
+	// Only a time in seconds has decimals. Pad or cut them to the six digits of the microseconds.
+	decimals, _ := strconv.ParseInt((fraction + "000000")[:6], 10, 64)
+	perSecond := civil.UnixUnit(n)
+	return text.Timestamp(n/perSecond*civil.Second + n%perSecond*civil.Second/perSecond + decimals)
 }
 
 // lacksZone reports whether a timestamp, as CAST reads it, has no offset or zone name.

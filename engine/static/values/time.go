@@ -207,12 +207,6 @@ func timeOfDay(text string) string {
 	return fmt.Sprintf("T%02d:%s:%s%s", hour, m[2], strings.Replace(cmp.Or(m[3], "00"), ",", ".", 1), m[5])
 }
 
-// A Unix time is accepted from 2015 to 2100. Within that range, the magnitude of a number determines its unit.
-const (
-	oldest = 1_420_070_400 // s
-	newest = 4_102_444_800
-)
-
 // numericTime converts a time that is written as a number to ISO 8601. That is either digits such as 20261223 or
 // 20261223140500, or a Unix time in s, ms, µs or ns.
 func numericTime(text string) (string, error) {
@@ -231,16 +225,15 @@ func numericTime(text string) (string, error) {
 		}
 	}
 
-	for unit, perSecond := range []int64{1, 1e3, 1e6, 1e9} {
-		if s := n / perSecond; s >= oldest && s < newest {
-			us := n % perSecond * 1e6 / perSecond
-			// Only a time in seconds takes its microseconds from the digits after the point.
-			if unit == 0 {
-				us, _ = strconv.ParseInt((fraction + "000000")[:6], 10, 64)
-			}
-			y, m, d := civil.Date(s / 86400)
-			return fmt.Sprintf("%sT%02d:%02d:%02d.%06dZ", date{int(y), m, d}, s/3600%24, s/60%60, s%60, us), nil
+	perSecond := civil.UnixUnit(n)
+	if s := n / perSecond; s >= civil.OldestUnix && s < civil.NewestUnix {
+		us := n % perSecond * 1e6 / perSecond
+		// Only a time in seconds takes its microseconds from the digits after the point.
+		if perSecond == 1 {
+			us, _ = strconv.ParseInt((fraction + "000000")[:6], 10, 64)
 		}
+		y, m, d := civil.Date(s / 86400)
+		return fmt.Sprintf("%sT%02d:%02d:%02d.%06dZ", date{int(y), m, d}, s/3600%24, s/60%60, s%60, us), nil
 	}
 
 	if len(whole) == 5 {
