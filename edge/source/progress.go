@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"signalbox/internal/routine"
 )
 
 // State says whether older messages can still come from a partition.
@@ -150,7 +152,7 @@ func (q *Queue) Unacked(part string) int {
 
 // Drained waits until all queued messages of a part are on disk.
 func (q *Queue) Drained(ctx context.Context, part string) error {
-	for q.Unacked(part) > 0 && Sleep(ctx, 10*time.Millisecond) {
+	for q.Unacked(part) > 0 && routine.Pause(ctx, 10*time.Millisecond) {
 	}
 	return ctx.Err()
 }

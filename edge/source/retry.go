@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"signalbox/internal/panics"
+	"signalbox/internal/routine"
 )
 
 // These are the pauses between attempts to connect. Jitter is added, so that the agents of one site do not reconnect at
@@ -75,16 +76,6 @@ func attempt(ctx context.Context, log *slog.Logger, connect func(context.Context
 	return connect(ctx)
 }
 
-// Sleep waits, and reports false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // retry is the loop behind Keep and KeepEach. failed records an error and reports whether the attempt had worked until
 // then, which resets the backoff.
 func (q *Queue) retry(ctx context.Context, log *slog.Logger, connect func(context.Context) error, failed func(error) bool) error {
@@ -116,7 +107,7 @@ func (q *Queue) retry(ctx context.Context, log *slog.Logger, connect func(contex
 		if later := (*Later)(nil); errors.As(err, &later) {
 			wait += later.After
 		}
-		if !Sleep(ctx, wait) {
+		if !routine.Pause(ctx, wait) {
 			return nil
 		}
 

@@ -10,6 +10,7 @@ import (
 
 	paho "github.com/eclipse/paho.mqtt.golang"
 
+	"signalbox/internal/routine"
 	"signalbox/internal/wording"
 )
 
@@ -127,7 +128,7 @@ func (p *Publisher) Connect(ctx context.Context) (*Conn, error) {
 	mayBeTooSoon := time.Since(p.dialed) < connectEvery
 	p.conn, err = dial(ctx, o, ended)
 	mayBeThrottled := err != nil && mayBeTooSoon && !errors.Is(err, syscall.ECONNREFUSED)
-	if mayBeThrottled && sleep(ctx, connectEvery) {
+	if mayBeThrottled && routine.Pause(ctx, connectEvery) {
 		p.conn, err = dial(ctx, o, ended)
 	}
 	if err != nil {
@@ -137,16 +138,6 @@ func (p *Publisher) Connect(ctx context.Context) (*Conn, error) {
 	p.dialed = time.Now()
 	p.echo.connected()
 	return p.conn, nil
-}
-
-// sleep waits for d. It reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // Close ends the connection, if there is one.
@@ -300,7 +291,7 @@ func (p *Publisher) send(ctx context.Context, list []Message, pace Pace) error {
 			n++
 			continue
 		}
-		if wait := p.rate.reserve(); wait > 0 && !sleep(ctx, wait) {
+		if wait := p.rate.reserve(); wait > 0 && !routine.Pause(ctx, wait) {
 			return &Failure{m, ctx.Err()}
 		}
 

@@ -17,6 +17,7 @@ import (
 
 	devservices "signalbox/deploy/dev"
 	"signalbox/edge/source"
+	"signalbox/internal/routine"
 )
 
 // reader is a running source and what it has delivered.
@@ -49,7 +50,7 @@ func (r *reader) until(ok func() bool) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), 2*time.Minute)
 	defer cancel()
 	for !ok() {
-		if !source.Sleep(ctx, 5*time.Millisecond) {
+		if !routine.Pause(ctx, 5*time.Millisecond) {
 			r.t.Fatalf("%d messages, status %+v, progress %+v", len(r.got), r.Status(), source.ProgressOf(r.Source))
 		}
 		msgs := r.Take(nil, 100, 1<<20)

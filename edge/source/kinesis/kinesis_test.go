@@ -27,6 +27,7 @@ import (
 	"signalbox/deploy/dev/suite"
 	"signalbox/edge/source"
 	"signalbox/edge/source/sourcetest"
+	"signalbox/internal/routine"
 )
 
 func streamConfig(endpoint, name string) source.Config {
@@ -180,7 +181,7 @@ func target(t *testing.T, addr string, c *kinesis.Client, name string) sourcetes
 		Outage: func(during func()) { cut.Store(true); during(); cut.Store(false) },
 		Recreate: func() {
 			_, err := c.DeleteStream(t.Context(), &kinesis.DeleteStreamInput{StreamName: &name})
-			for err == nil && source.Sleep(t.Context(), 100*time.Millisecond) {
+			for err == nil && routine.Pause(t.Context(), 100*time.Millisecond) {
 				_, err = c.DescribeStreamSummary(t.Context(), &kinesis.DescribeStreamSummaryInput{StreamName: &name})
 			}
 			add(name)
@@ -220,7 +221,7 @@ func retention(t *testing.T, target sourcetest.Target) {
 		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 		ended := make(chan error)
 		go func() { ended <- src.Run(ctx) }()
-		for len(src.Status().NotReady) > 0 && source.Sleep(ctx, 10*time.Millisecond) {
+		for len(src.Status().NotReady) > 0 && routine.Pause(ctx, 10*time.Millisecond) {
 		}
 		stop()
 		if err := <-ended; err != nil || src.Status().Gaps["retention"] != want {

@@ -13,6 +13,7 @@ import (
 
 	"signalbox/edge/source"
 	"signalbox/internal/panics"
+	"signalbox/internal/routine"
 )
 
 // A shard allows five reads per second, for all its readers together.
@@ -40,7 +41,7 @@ func (r *streamReader) runShard(ctx context.Context, x *types.Shard) (err error)
 		case r.Failing(p, err) == nil:
 			r.env.Log.Warn("a shard cannot be read; the others continue", "source", r.Name, "shard", p, "error", err)
 		}
-		source.Sleep(ctx, errorPause)
+		routine.Pause(ctx, errorPause)
 	}
 }
 
@@ -77,7 +78,7 @@ func (r *streamReader) readShard(ctx context.Context, x *types.Shard) error {
 
 		r.Report(now)
 		r.Failing(p, nil)
-		source.Sleep(ctx, wait)
+		routine.Pause(ctx, wait)
 	}
 	return nil
 }

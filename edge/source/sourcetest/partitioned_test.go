@@ -9,6 +9,7 @@ import (
 
 	"signalbox/deploy/dev/bubble"
 	"signalbox/edge/source"
+	"signalbox/internal/routine"
 )
 
 // cluster is a server in memory whose topics have an identity and retention.
@@ -47,7 +48,7 @@ type follower struct {
 }
 
 func (f *follower) Run(ctx context.Context) error {
-	for source.Sleep(ctx, 100*time.Millisecond) {
+	for routine.Pause(ctx, 100*time.Millisecond) {
 		for _, name := range f.cfg.Topics {
 			if !f.read(name) && f.bug == "stops at a missing topic" {
 				break

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"signalbox/edge/source"
+	"signalbox/internal/routine"
 )
 
 // await polls until ok is true. what describes the condition, for the error after a timeout.
 func (s *harness) await(what string, ok func() bool) {
 	for s.err == nil && !ok() {
-		if !source.Sleep(s.ctx, 5*time.Millisecond) {
+		if !routine.Pause(s.ctx, 5*time.Millisecond) {
 			s.fail("waited in vain until %s; status %+v, progress %+v", what, s.src.Status(), source.ProgressOf(s.src))
 		}
 	}
