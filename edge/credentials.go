@@ -15,6 +15,7 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/internal/certs"
+	"signalbox/internal/routine"
 )
 
 // While the agent is connected, a failed renewal is retried after firstRenewRetry. The delay doubles up to renewEvery,
@@ -115,7 +116,8 @@ func (c *credentials) reached(at coreContact) {
 func (c *credentials) renew(ctx context.Context, log *slog.Logger) {
 	var next time.Time
 	var issuer *x509.Certificate // as of the last attempt
-	for retry := firstRenewRetry; ; {
+	backoff := routine.Backoff{First: firstRenewRetry, Max: renewEvery}
+	for {
 		var at coreContact
 		select {
 		case <-ctx.Done():
@@ -131,9 +133,9 @@ func (c *credentials) renew(ctx context.Context, log *slog.Logger) {
 		issuer = c.issuer.Load()
 		next = time.Now().Add(renewEvery)
 		if err := c.renewIfDue(ctx, at); err != nil && ctx.Err() == nil {
+			retry := backoff.Next()
 			log.Warn("the certificate could not be renewed", "expires", c.expiry(), "retry_in", retry, "error", err)
 			next = time.Now().Add(retry)
-			retry = min(2*retry, renewEvery)
 		}
 	}
 }

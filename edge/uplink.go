@@ -19,6 +19,7 @@ import (
 
 	"signalbox/edge/session"
 	"signalbox/edge/wire"
+	"signalbox/internal/routine"
 )
 
 // These are the timeouts and limits of the link.
@@ -163,9 +164,9 @@ func (l *link) bye() {
 
 // run connects, and reconnects with exponential backoff, until ctx ends.
 func (u *uplink) run(ctx context.Context) {
-	backoff := firstBackoff
+	backoff := routine.Backoff{First: firstBackoff, Max: u.maxBackoff}
+	refused := routine.Backoff{First: u.maxBackoff, Max: refusedFactor * u.maxBackoff}
 	redirects := 0
-	refusals := 0 // how many periods of max_backoff the last refusal was followed by
 	for ctx.Err() == nil {
 		started := time.Now()
 		err := u.connection(ctx)
@@ -180,19 +181,17 @@ func (u *uplink) run(ctx context.Context) {
 
 		redirects = 0
 		if time.Since(started) > stableAfter {
-			backoff = firstBackoff
+			backoff.Reset()
 		}
 
 		if isRefusal(err) {
 			// The core will most likely refuse again, and every handshake costs kilobytes.
-			refusals = min(max(1, 2*refusals), refusedFactor)
-			u.pause(ctx, u.maxBackoff, refusals)
+			u.pause(ctx, u.maxBackoff, int(refused.Next()/u.maxBackoff))
 			continue
 		}
 
-		u.pause(ctx, backoff, 1)
-		backoff = min(2*backoff, u.maxBackoff)
-		refusals = 0
+		u.pause(ctx, backoff.Next(), 1)
+		refused.Reset()
 	}
 }
 
@@ -205,7 +204,7 @@ func (u *uplink) pause(ctx context.Context, period time.Duration, periods int) {
 		case <-u.hurry:
 			time.Sleep(firstBackoff)
 			return
-		case <-time.After(period/2 + time.Duration(u.rand.Int64N(int64(period)))):
+		case <-time.After(routine.Jitter(period, u.rand.Int64N)):
 		}
 	}
 }

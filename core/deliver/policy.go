@@ -14,13 +14,14 @@ import (
 // returns when ctx ends.
 func (d *Delivery) announcePolicy(ctx context.Context) {
 	catalog := d.opts.Source.(Catalog)
-	for wait := RetryFirst; ; wait = min(2*wait, AckEvery) {
+	backoff := routine.Backoff{First: RetryFirst, Max: AckEvery}
+	for {
 		if feature.At(catalog.Level()).Has(feature.SinkPolicy) {
 			if _, err := d.opts.Submit.Submit(ctx, fsm.GapItem(fsm.GapStep{Policy: d.policy()})); err == nil {
 				break
 			}
 		}
-		if !routine.Pause(ctx, wait) {
+		if !routine.Pause(ctx, backoff.Next()) {
 			return
 		}
 	}

@@ -109,9 +109,9 @@ type worker struct {
 	// paged is set if the last message had a critical alert.
 	paged bool
 
-	failingSince time.Time     // since when all attempts have failed; zero after a success
-	retryAt      time.Time     // the earliest time of the next attempt
-	pause        time.Duration // the pause after the next failure
+	failingSince time.Time // since when all attempts have failed; zero after a success
+	retryAt      time.Time // the earliest time of the next attempt
+	backoff      routine.Backoff
 	throttle     throttle
 	timeout      time.Duration // the timeout of an attempt
 
@@ -599,7 +599,7 @@ func (w *worker) recordAttempt(now time.Time, err error) {
 	w.status.Error = w.problem(err)
 	if w.failingSince.IsZero() {
 		w.failingSince = now
-		w.pause = firstRetryPause
+		w.backoff = routine.Backoff{First: firstRetryPause}
 		w.n.logReceiver(slog.LevelWarn, w.doc.Name, w.status.Error+"; it is tried again, and nothing is lost")
 	}
 
@@ -608,7 +608,7 @@ func (w *worker) recordAttempt(now time.Time, err error) {
 		w.timeout = min(2*w.timeout, maxTimeout)
 	}
 	if errors.Is(err, mqttclient.ErrPartial) {
-		w.pause = firstRetryPause
+		w.backoff.Reset()
 	}
 
 	refused := f != nil && f.Final && w.r.isForPeople()
@@ -619,13 +619,13 @@ func (w *worker) recordAttempt(now time.Time, err error) {
 	case f != nil && f.After > 0:
 		w.retryAt = now.Add(f.After)
 	case f != nil && f.Status == http.StatusTooManyRequests && !w.r.isForPeople():
-		w.retryAt = now.Add(min(w.pause, maxRateLimitPause))
-		w.pause = min(2*w.pause, maxRateLimitPause)
+		w.backoff.Max = maxRateLimitPause
+		w.retryAt = now.Add(w.backoff.Next())
 	case refused:
 		w.retryAt = now.Add(refusedPause)
 	default:
-		w.retryAt = now.Add(w.pause)
-		w.pause = min(2*w.pause, w.r.retryPauseLimit())
+		w.backoff.Max = w.r.retryPauseLimit()
+		w.retryAt = now.Add(w.backoff.Next())
 	}
 }
 

@@ -161,7 +161,8 @@ func (r *Runner) Run(ctx context.Context, current func() bool, log *slog.Logger)
 		}
 	})
 
-	for wait := adoptInterval; routine.Pause(ctx, wait); {
+	backoff := routine.Backoff{First: adoptInterval, Max: maxRetryPause}
+	for wait := backoff.Next(); routine.Pause(ctx, wait); {
 		if !current() {
 			r.keepBeats(nil) // a lagging node cannot tell whether an owner is silent
 			continue
@@ -175,12 +176,12 @@ func (r *Runner) Run(ctx context.Context, current func() bool, log *slog.Logger)
 		}
 		err = errors.Join(err, r.erase(ctx))
 
-		wait = min(2*wait, maxRetryPause)
 		if err == nil {
-			wait = adoptInterval
+			backoff.Reset()
 		} else if ctx.Err() == nil {
 			log.Warn(fmt.Sprintf("a backfill or forget is not finished, and will be retried: %v", err))
 		}
+		wait = backoff.Next()
 	}
 }
 

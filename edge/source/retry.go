@@ -79,7 +79,7 @@ func attempt(ctx context.Context, log *slog.Logger, connect func(context.Context
 // retry is the loop behind Keep and KeepEach. failed records an error and reports whether the attempt had worked until
 // then, which resets the backoff.
 func (q *Queue) retry(ctx context.Context, log *slog.Logger, connect func(context.Context) error, failed func(error) bool) error {
-	pause := firstPause
+	backoff := routine.Backoff{First: firstPause}
 	lastLogged := ""
 	for {
 		err := attempt(ctx, log, connect)
@@ -95,7 +95,7 @@ func (q *Queue) retry(ctx context.Context, log *slog.Logger, connect func(contex
 		}
 
 		if failed(err) {
-			pause = firstPause
+			backoff.Reset()
 			lastLogged = ""
 		}
 		if err.Error() != lastLogged { // A repeated error is logged only once.
@@ -103,19 +103,24 @@ func (q *Queue) retry(ctx context.Context, log *slog.Logger, connect func(contex
 			log.Warn("no messages; the next attempt follows", "source", q.Name, "error", err)
 		}
 
-		wait := pause/2 + rand.N(pause)
+		backoff.Max = q.longestPause(err)
+		wait := routine.Jitter(backoff.Next(), rand.Int64N)
 		if later := (*Later)(nil); errors.As(err, &later) {
 			wait += later.After
 		}
 		if !routine.Pause(ctx, wait) {
 			return nil
 		}
-
-		pause = min(2*pause, MaxPause)
-		if q.Hasty {
-			pause = min(pause, hastyPause)
-		} else if errors.Is(err, ErrMissing) {
-			pause = min(pause, missingPause)
-		}
 	}
+}
+
+// longestPause returns how long the pause before the next attempt may grow while attempts fail with err.
+func (q *Queue) longestPause(err error) time.Duration {
+	switch {
+	case q.Hasty:
+		return hastyPause
+	case errors.Is(err, ErrMissing):
+		return missingPause
+	}
+	return MaxPause
 }

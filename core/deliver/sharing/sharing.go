@@ -63,7 +63,7 @@ type sighting struct {
 
 // refusals spaces out the attempts at something that the server refuses.
 type refusals struct {
-	pause time.Duration
+	count int // refusals since the last success
 	until time.Time
 }
 
@@ -76,17 +76,17 @@ func (r *refusals) try(f func() error, report func(error)) error {
 
 	err := f()
 	if err == nil {
-		r.pause = 0
+		r.count = 0
 	}
 	if !errors.Is(err, sinks.ErrPermanent) {
 		return err
 	}
 
-	if r.pause == 0 {
+	if r.count == 0 {
 		report(err)
 	}
-	r.pause = min(max(2*r.pause, refusedFirst), refusedMax)
-	r.until = time.Now().Add(r.pause)
+	r.count++
+	r.until = time.Now().Add(routine.Backoff{First: refusedFirst, Max: refusedMax}.After(r.count))
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/static/keyed"
+	"signalbox/internal/routine"
 	"signalbox/internal/wording"
 )
 
@@ -35,9 +36,9 @@ type worker struct {
 	waiting  chan<- outcome      // the request that the next poll answers, or nil
 	ended    <-chan struct{}     // closed when the worker is cancelled
 
-	due      time.Time     // when the next poll is due
-	backoff  time.Duration // the pause after the last poll if that was a rowsource.Refusal, and otherwise 0
-	recorded time.Time     // when the worker last recorded a failure in the log
+	due      time.Time       // when the next poll is due
+	backoff  routine.Backoff // grows while polls end with a rowsource.Refusal
+	recorded time.Time       // when the worker last recorded a failure in the log
 }
 
 // outcome is the result or the error of a poll.
@@ -84,7 +85,7 @@ func (w *worker) step(ctx context.Context) time.Duration {
 	switch {
 	case err == nil:
 		w.noteGoodPoll(t.Name, began)
-		w.backoff = 0
+		w.backoff.Reset()
 		w.due = time.Now().Add(w.every)
 	case ctx.Err() != nil, errors.Is(err, ddl.ErrOutdated):
 		return findTablesEvery
@@ -107,15 +108,17 @@ func (w *worker) pauseAfter(err error) time.Duration {
 	usual := min(w.every, retryAfter)
 	refusal, isRefusal := errors.AsType[*rowsource.Refusal](err)
 	if !isRefusal {
-		w.backoff = 0
+		w.backoff.Reset()
 		return usual
 	}
 
-	w.backoff = min(max(usual, 2*w.backoff), max(w.every, retryAfter))
+	w.backoff.First = usual
+	w.backoff.Max = max(w.every, retryAfter)
+	pause := w.backoff.Next()
 	if refusal.RetryAfter > 0 {
 		return max(usual, refusal.RetryAfter)
 	}
-	return w.backoff
+	return pause
 }
 
 // poll reads the source, and commits the differences from t, if there are any.

@@ -10,6 +10,8 @@ import (
 
 	paho "github.com/eclipse/paho.mqtt.golang"
 	"github.com/eclipse/paho.mqtt.golang/packets"
+
+	"signalbox/internal/routine"
 )
 
 // connectError reports a failed attempt to connect.
@@ -54,7 +56,7 @@ func (s *Source) Run(ctx context.Context) error {
 		s.saveTopics()
 	}()
 
-	backoff := firstBackoff
+	backoff := routine.Backoff{First: firstBackoff, Max: s.cfg.MaxBackoff}
 	for ctx.Err() == nil {
 		started := time.Now()
 		err := s.runConnection(ctx, *opts)
@@ -77,15 +79,9 @@ func (s *Source) Run(ctx context.Context) error {
 		s.report(err)
 
 		if lasted {
-			backoff = firstBackoff
+			backoff.Reset()
 		}
-		// Jitter keeps the agents of one site from reconnecting at the same moment.
-		wait := backoff/2 + time.Duration(s.rand.Int64N(int64(backoff)))
-		backoff = min(2*backoff, s.cfg.MaxBackoff)
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		routine.Pause(ctx, routine.Jitter(backoff.Next(), s.rand.Int64N))
 	}
 	return nil
 }
