@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -47,6 +48,10 @@ const maxRetryAfter = time.Hour
 // RetryAfter returns how long a service asks the client to wait before a retry. Most services use the Retry-After
 // header, while Telegram and Matrix use the JSON body. The header takes precedence.
 func RetryAfter(head http.Header, answer []byte) time.Duration {
+	if pause, ok := RetryAfterHeader(head, maxRetryAfter); ok {
+		return pause
+	}
+
 	var body struct {
 		Seconds      float64 `json:"retry_after"`
 		Milliseconds float64 `json:"retry_after_ms"`
@@ -55,15 +60,29 @@ func RetryAfter(head http.Header, answer []byte) time.Duration {
 		} `json:"parameters"`
 	}
 	_ = json.Unmarshal(answer, &body) // most bodies have another form
-	seconds := max(body.Seconds, body.Milliseconds/1000, body.Parameters.Seconds)
+	return pauseOf(max(body.Seconds, body.Milliseconds/1000, body.Parameters.Seconds), maxRetryAfter)
+}
 
-	if text := head.Get("Retry-After"); text != "" {
-		if n, err := strconv.ParseFloat(text, 64); err == nil {
-			seconds = n
-		} else if at, err := http.ParseTime(text); err == nil {
-			seconds = time.Until(at).Seconds()
-		}
+// RetryAfterHeader returns the pause that the header Retry-After asks for, up to limit. ok is false unless the header
+// has a number of seconds or a time.
+func RetryAfterHeader(head http.Header, limit time.Duration) (pause time.Duration, ok bool) {
+	text := strings.TrimSpace(head.Get("Retry-After"))
+	if seconds, err := strconv.ParseFloat(text, 64); err == nil && !math.IsNaN(seconds) {
+		return pauseOf(seconds, limit), true
 	}
 
-	return time.Duration(min(max(seconds, 0), maxRetryAfter.Seconds()) * float64(time.Second))
+	until, err := http.ParseTime(text)
+	if err != nil {
+		return 0, false
+	}
+	now, err := http.ParseTime(head.Get("Date")) // the server's clock may differ from ours
+	if err != nil {
+		now = time.Now()
+	}
+	return pauseOf(until.Sub(now).Seconds(), limit), true
+}
+
+// pauseOf converts seconds to a duration between 0 and limit.
+func pauseOf(seconds float64, limit time.Duration) time.Duration {
+	return time.Duration(min(max(seconds, 0), limit.Seconds()) * float64(time.Second))
 }

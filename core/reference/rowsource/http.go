@@ -13,11 +13,11 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"signalbox/engine/column"
+	"signalbox/internal/httpcall"
 )
 
 const (
@@ -226,30 +226,11 @@ func statusError(resp *http.Response) error {
 		return fmt.Errorf("%w: it has sent only a part of its %d rows; raise its limit for one response", err, total)
 	}
 
-	if pause := retryAfter(resp.Header); pause > 0 {
+	if pause, _ := httpcall.RetryAfterHeader(resp.Header, maxRetryAfter); pause > 0 {
 		return &Refusal{error: fmt.Errorf("%w, and asks for a pause (Retry-After)", err), RetryAfter: pause}
 	}
 	if status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusTooManyRequests {
 		return &Refusal{error: err}
 	}
 	return err
-}
-
-// retryAfter returns the pause that the Retry-After header asks for. It is 0 unless the header has a duration or a
-// future time.
-func retryAfter(h http.Header) time.Duration {
-	text := strings.TrimSpace(h.Get("Retry-After"))
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		return min(time.Duration(seconds)*time.Second, maxRetryAfter)
-	}
-
-	until, err := http.ParseTime(text)
-	if err != nil {
-		return 0
-	}
-	now, err := http.ParseTime(h.Get("Date")) // the server's clock may differ from this node's
-	if err != nil {
-		now = time.Now()
-	}
-	return min(max(0, until.Sub(now)), maxRetryAfter)
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"signalbox/edge/source"
+	"signalbox/internal/httpcall"
 )
 
 const (
@@ -162,8 +163,8 @@ func refusal(resp *http.Response) error {
 	if rateLimited {
 		wait = rateLimitWait
 	}
-	if n, perr := strconv.Atoi(resp.Header.Get("Retry-After")); perr == nil {
-		wait = max(wait, time.Duration(n)*time.Second)
+	if asked, ok := httpcall.RetryAfterHeader(resp.Header, maxServerWait); ok {
+		wait = max(wait, asked)
 	} else if at, perr := strconv.ParseInt(resp.Header.Get("X-Rate-Limit-Reset"), 10, 64); perr == nil && rateLimited {
 		wait = max(wait, time.Until(time.Unix(at, 0)))
 	}
