@@ -240,7 +240,7 @@ func (m *managed) installed(part wire.Part, version string, err error) {
 // prepareConfig does every step of a configuration change that can fail. It returns the remaining steps, which must run
 // on the loop.
 func (m *managed) prepareConfig(version, text string, running []decode.Mapping) (activate func(), err error) {
-	defer panics.Recover(m.log, "a configuration", &err)
+	defer panics.Process(m.log).Recover("a configuration", &err)
 	c, err := central.Parse(version, text)
 	if err != nil {
 		return nil, err

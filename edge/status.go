@@ -102,7 +102,7 @@ func (a *Agent) Status() Status {
 	ask := func() {
 		s := Status{Agent: a.cfg.Agent, NotReady: []string{"internal error while reading the status: see the log"}}
 		defer func() { out <- s }()
-		defer panics.Recover(a.log, "the status", nil)
+		defer panics.Process(a.log).Recover("the status", nil)
 		s = a.status()
 	}
 
@@ -297,7 +297,7 @@ func (a *Agent) series() []series {
 			"agent's certificate", value: func(s *Status) float64 { return float64(s.Refusals) }},
 
 		{name: "request_panics_total", help: "requests and connections that failed with a panic; the log has the stack trace",
-			value: func(*Status) float64 { return float64(panics.Count()) }},
+			value: func(*Status) float64 { return float64(panics.Process(nil).Count()) }},
 		{name: "onboard_transitions_total", help: "transitions of on-board alerts",
 			value: func(s *Status) float64 { return float64(s.OnBoard.Published) }},
 		{name: "onboard_transitions_dropped_total", help: "transitions dropped because too many waited for the broker",
@@ -397,7 +397,7 @@ func (a *Agent) serveHTTP(wg *sync.WaitGroup) (stop func()) {
 	mux.HandleFunc("GET /healthz", a.healthz)
 	mux.HandleFunc("GET "+localHealthPath, a.localHealth)
 
-	srv := &http.Server{Handler: panics.Handler(a.log, a.checkHost(mux)), ReadHeaderTimeout: 5 * time.Second}
+	srv := &http.Server{Handler: panics.Process(a.log).Handler(a.checkHost(mux)), ReadHeaderTimeout: 5 * time.Second}
 	wg.Go(func() { _ = srv.Serve(a.http) }) // ends with Shutdown
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

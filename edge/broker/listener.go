@@ -55,7 +55,7 @@ func (l *listener) serve(c *connection, establish listeners.EstablishFn) {
 	l.open[c] = true
 	l.served.Go(func() {
 		defer c.Close()
-		defer panics.Recover(nil, "an MQTT client", nil)
+		defer panics.Process(nil).Recover("an MQTT client", nil)
 		_ = establish(l.ID(), c) // The error only says why the client has disconnected.
 	})
 }

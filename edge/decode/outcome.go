@@ -27,7 +27,7 @@ func (o *Outcome) noteTimes(times []int64) {
 // dispatch passes a message to the Sparkplug host or to its mappings. It turns a panic into an error, because the
 // source would deliver the message again after every crash.
 func (d *Decoder) dispatch(m Message) (err error) {
-	defer panics.Recover(nil, "a message", &err)
+	defer panics.Process(nil).Recover("a message", &err)
 	switch {
 	case m.Invalid != nil:
 		return m.Invalid

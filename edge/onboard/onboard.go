@@ -351,7 +351,7 @@ func (r *Runner) checkpoint() {
 
 // guard calls do, and turns a panic into an error.
 func (r *Runner) guard(do func() error) (err error) {
-	defer panics.Recover(r.opt.Log, "on-board rules", &err)
+	defer panics.Process(r.opt.Log).Recover("on-board rules", &err)
 	return do()
 }
 

@@ -183,7 +183,7 @@ func (w *worker) try(e *Entry) error {
 
 // guard calls do, and turns a panic into an error.
 func (w *worker) guard(do func() error) (err error) {
-	defer panics.Recover(w.Log, "reduce", &err)
+	defer panics.Process(w.Log).Recover("reduce", &err)
 	return do()
 }
 

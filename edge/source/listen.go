@@ -48,7 +48,7 @@ func (q *Queue) Accept(ctx context.Context, l net.Listener, take func(context.Co
 			return err
 		}
 		wg.Go(func() {
-			defer panics.Recover(nil, "a connection", nil)
+			defer panics.Process(nil).Recover("a connection", nil)
 			take(ctx, c)
 		})
 	}

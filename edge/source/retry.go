@@ -72,7 +72,7 @@ func (q *Queue) KeepEach(ctx context.Context, log *slog.Logger, topics []string,
 
 // attempt calls connect, and turns a panic into an error.
 func attempt(ctx context.Context, log *slog.Logger, connect func(context.Context) error) (err error) {
-	defer panics.Recover(log, "a source", &err)
+	defer panics.Process(log).Recover("a source", &err)
 	return connect(ctx)
 }
 

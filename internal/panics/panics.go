@@ -1,12 +1,13 @@
 // Package panics turns a panic while serving a request into the failure of that request, with a log entry and a count.
 //
-// A node counts its panics in a Recorder. The agent uses the package's functions, which count per process.
+// A node counts its panics in a Recorder. The agent uses Process, which counts per process.
 //
 // It is not for the state machine: after a panic there the state is undefined, and the node restarts from its
 // snapshot. Code whose panics are recovered must release locks and other resources with defer.
 package panics
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,14 +21,31 @@ import (
 	"signalbox/internal/logging"
 )
 
-// Recorder logs and counts the panics of one node. A nil Recorder uses the default logger.
+// Recorder logs and counts the panics of one node, or those of the process. A nil Recorder is like Process(nil).
 type Recorder struct {
-	Log   io.Writer
-	count atomic.Uint64
+	Log io.Writer
+
+	count     atomic.Uint64
+	ofProcess bool // processCount is used instead of count
+}
+
+var processCount atomic.Uint64
+
+// Process returns a Recorder that writes to log, or to the default logger if that is nil. All such recorders share one
+// count, because the built-in broker runs beside the agent and has no metrics of its own.
+func Process(log *slog.Logger) *Recorder {
+	return &Recorder{Log: logging.Writer(cmp.Or(log, slog.Default())), ofProcess: true}
 }
 
 // Count returns the number of panics recorded.
-func (r *Recorder) Count() uint64 { return r.count.Load() }
+func (r *Recorder) Count() uint64 { return r.counter().Load() }
+
+func (r *Recorder) counter() *atomic.Uint64 {
+	if r.ofProcess {
+		return &processCount
+	}
+	return &r.count
+}
 
 // Recover stops a panic and stores it in *err, unless err is nil. It must be deferred directly.
 func (r *Recorder) Recover(serving string, err *error) {
@@ -41,14 +59,14 @@ func (r *Recorder) Recover(serving string, err *error) {
 // Record logs and counts a value that the caller has just recovered, and returns the error for the client.
 // The value stays out of the error, because it may contain data that the client must not see.
 func (r *Recorder) Record(serving string, p any) error {
-	log := logging.Writer(slog.Default())
-	if r != nil {
-		r.count.Add(1)
-		log = r.Log
+	if r == nil {
+		r = Process(nil)
 	}
-	logging.To(log).Error(fmt.Sprintf("panic while serving %s: %v", serving, p), "stack", string(debug.Stack()))
+
+	r.counter().Add(1)
+	logging.To(r.Log).Error(fmt.Sprintf("panic while serving %s: %v", serving, p), "stack", string(debug.Stack()))
 	return errcode.Errorf(errcode.Internal,
-		"internal error while serving %s: this is a bug in Signalbox; please report it with the node's log", serving)
+		"internal error while serving %s: this is a bug in Signalbox; please report it with the log", serving)
 }
 
 type contextKey struct{}

@@ -66,7 +66,7 @@ func (s *Source) serve(ctx context.Context) error {
 	}
 
 	srv := &http.Server{
-		Handler:           panics.Handler(s.env.Log, s),
+		Handler:           panics.Process(s.env.Log).Handler(s),
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       readWithin,
 		IdleTimeout:       readWithin,

@@ -27,7 +27,7 @@ const (
 
 // runShard reads a shard to its end, and retries after errors. It returns only errors that concern the whole stream.
 func (r *streamReader) runShard(ctx context.Context, x *types.Shard) (err error) {
-	defer panics.Recover(r.env.Log, "a shard", &err)
+	defer panics.Process(r.env.Log).Recover("a shard", &err)
 
 	p := part(r.name, x.ShardId)
 	for {

@@ -86,7 +86,7 @@ func (c *Client) JSON(ctx context.Context, payload []byte) (text []byte, err err
 		return payload, nil
 	}
 
-	defer panics.Recover(nil, "a record", &err)
+	defer panics.Process(nil).Recover("a record", &err)
 	decode, err := c.decoder(ctx, id)
 	if err == nil {
 		text, err = decode(rest)
@@ -162,7 +162,7 @@ func (c *Client) start(ctx context.Context, id uint32) *lookup {
 }
 
 func (c *Client) fetch(ctx context.Context, id uint32) (_ decoder, err error) {
-	defer panics.Recover(nil, "a schema", &err)
+	defer panics.Process(nil).Recover("a schema", &err)
 
 	schema, err := c.api.SchemaByID(ctx, int(id))
 	if err != nil {
