@@ -26,7 +26,7 @@ type DeclaredToken struct {
 func (t DeclaredToken) pass() (fsm.Pass, error) {
 	secret := t.Secret
 	if path, ok := strings.CutPrefix(secret, "file:"); ok {
-		text, err := textfile.Read(os.ReadFile(path))
+		text, err := textfile.ReadFile(os.ReadFile, path)
 		if err != nil {
 			return fsm.Pass{}, err
 		}

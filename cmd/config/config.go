@@ -96,9 +96,9 @@ func watchGiven(section reflect.Value) (record []func()) {
 }
 
 func loadFile(cfg any, path string) error {
-	text, err := textfile.Read(os.ReadFile(path))
-	if errcode.Of(err) == errcode.Invalid {
-		return fmt.Errorf("%s: %w", path, err)
+	text, err := textfile.ReadFile(os.ReadFile, path)
+	if errors.Is(err, textfile.ErrNotText) {
+		return err
 	}
 	if err != nil {
 		return fmt.Errorf("config file: %w", err)
@@ -288,7 +288,7 @@ func beside(folder, path string) string {
 // secret returns the value that a file:PATH or env:NAME reference stands for. Any other string is returned unchanged.
 func secret(ref, folder string) (string, error) {
 	if path, ok := strings.CutPrefix(ref, "file:"); ok {
-		b, err := textfile.Read(os.ReadFile(beside(folder, path)))
+		b, err := textfile.ReadFile(os.ReadFile, beside(folder, path))
 		if err != nil {
 			return "", fmt.Errorf("secret file: %w", err)
 		}

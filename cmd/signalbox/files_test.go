@@ -42,7 +42,7 @@ func TestFilesFromWindows(t *testing.T) {
 	}
 	u.write("types.csv", "type,seats\nB\xfcssli,12\n")
 	for _, line := range []string{"check .", "apply --dry-run .", "apply ."} {
-		u.fails(line, "types.csv: its characters are not UTF-8: save it as UTF-8")
+		u.fails(line, "types.csv: it is not text in UTF-8: save it as UTF-8")
 	}
 }
 

@@ -132,7 +132,7 @@ func readTexts(opt *replay.Options, schemas []string, query string) error {
 		return err
 	}
 
-	text, err := textfile.Read(os.ReadFile(query))
+	text, err := textfile.ReadFile(os.ReadFile, query)
 	opt.Query = replay.File{Name: query, Text: string(text)}
 	return err
 }

@@ -64,7 +64,7 @@ func inferCommand() *cobra.Command {
 func infer(in io.Reader, name string, out, diagnostics io.Writer) error {
 	text, err := io.ReadAll(io.LimitReader(textfile.Lines(in), maxInferBytes))
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", name, err)
 	}
 
 	const maxReported = 10

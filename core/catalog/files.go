@@ -96,7 +96,7 @@ func (f File) readRows(schema *column.Schema, key func() []string,
 	claim *memory.Claim) (t *static.Table, sheet string, err error) {
 	isGeoJSON := strings.EqualFold(filepath.Ext(f.Path), ".geojson")
 	t, err = static.Read(f.Open, schema, static.Options{GeoJSON: isGeoJSON, Check: withinLimit(claim)})
-	if errors.Is(err, textfile.Workbook) {
+	if errors.Is(err, textfile.ErrNotText) && f.isWorkbook() {
 		t, sheet, err = f.readWorkbook(schema, key())
 	}
 	if err != nil {

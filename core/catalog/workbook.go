@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 
 	"signalbox/core/catalog/workbook"
@@ -11,6 +12,17 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/static"
 )
+
+// isWorkbook reports whether the file is a workbook, whatever its name says.
+func (f File) isWorkbook() bool {
+	in, err := f.Open()
+	if err != nil {
+		return false
+	}
+	defer in.Close()
+	head, _ := io.ReadAll(io.LimitReader(in, workbook.HeadBytes))
+	return workbook.Is(head)
+}
 
 func (f File) openWorkbook() (*workbook.Book, error) {
 	in, err := f.Open()

@@ -88,7 +88,7 @@ func NewWith(nodes string, a Access) *Client {
 func (c *Client) loadAccess(a Access, conf *tls.Config) error {
 	c.token = strings.TrimSpace(os.Getenv("SIGNALBOX_TOKEN"))
 	if a.TokenFile != "" {
-		text, err := textfile.Read(os.ReadFile(a.TokenFile))
+		text, err := textfile.ReadFile(os.ReadFile, a.TokenFile)
 		if err != nil {
 			return errcode.Errorf(errcode.Invalid, "token: %w", err)
 		}

@@ -143,7 +143,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		`{"idd":"A"}`:                       `line 1: column "idd" is not declared; did you mean id?`,
 		`{"id":"A"} x`:                      "line 1: not a JSON object",
 		`[{"id":"A"}] {"id":"A"}`:           "line 1: something follows the last row",
-		"PK\x03\x04 [Content_Types].xml xl": "this is a workbook",
+		"PK\x03\x04 [Content_Types].xml xl": "it is not text in UTF-8",
 	} {
 		if _, err := Read(Text(in), schema, Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want …%s…", in, err, want)

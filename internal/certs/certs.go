@@ -160,11 +160,17 @@ func (l *reloadable[T]) Current() *T {
 func Read(file string) ([]byte, error) {
 	raw, err := os.ReadFile(file)
 	text, err := textfile.Read(raw, err)
-	if !errors.Is(err, textfile.DER) {
+	if !errors.Is(err, textfile.ErrNotText) {
 		return text, err
 	}
 
+	const sequence = 0x30 // the ASN.1 tag with which DER begins
+	if raw[0] != sequence {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+
 	if list, err := x509.ParseCertificates(raw); err == nil {
+		var text []byte
 		for _, c := range list {
 			text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
 		}

@@ -1,15 +1,17 @@
 // Package textfile reads the text files that people write, such as configuration, SQL, tables, recordings, secrets and
-// certificates. Whichever program saved a file, its text is returned as UTF-8 with line feeds as line endings.
+// certificates. It accepts UTF-8 with or without a byte order mark, and UTF-16 with one, and returns UTF-8.
 //
-// An unknown encoding or a binary file gives an error that says what to do. The package never guesses at characters,
-// and does not interpret the text.
+// Anything else gives ErrNotText. The package never guesses at characters. A reader of another format, such as
+// workbooks, recognizes that format itself.
 package textfile
 
 import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
+	"slices"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -18,82 +20,19 @@ import (
 	"signalbox/internal/errcode"
 )
 
-// ErrCharacters reports a file in a legacy encoding. Such a file does not say which encoding it uses.
-var ErrCharacters = errcode.Errorf(errcode.Invalid, `its characters are not UTF-8: save it as UTF-8 (in Excel: "CSV UTF-8")`)
+// ErrNotText reports a binary file, or text in another encoding. The caller adds the name of the file.
+var ErrNotText = errcode.Errorf(errcode.Invalid, `it is not text in UTF-8: save it as UTF-8 (in Excel: "CSV UTF-8")`)
 
-// Kind is a kind of file that is not plain text. It is also the error for a caller that expected text, and tells the
-// user what to do.
-type Kind string
-
-func (k Kind) Error() string { return string(k) }
-
-// ErrorCode implements errcode.Coder.
-func (k Kind) ErrorCode() errcode.Code { return errcode.Invalid }
-
-// The kinds of file. Fenced is text that was copied together with its Markdown code fence.
-const (
-	Workbook     Kind = `this is a workbook: save its sheet as text (in Excel: "CSV UTF-8")`
-	OldWorkbook  Kind = `this is a workbook of an old Excel, or one with a password: save its sheet as text (in Excel: "CSV UTF-8")`
-	OpenDocument Kind = `this is a document of LibreOffice: save it as text, a sheet as CSV`
-	Zip          Kind = "this is a zip archive: unpack it first"
-	Gzip         Kind = "this is packed with gzip: unpack it first, with gunzip"
-	Zstd         Kind = "this is packed with zstd: unpack it first, with unzstd"
-	DER          Kind = "this is a certificate or a key in DER form: convert it to PEM, for example with openssl x509 -inform der -in FILE -out FILE.pem"
-	PDF          Kind = "this is a PDF document, and no text"
-	Database     Kind = "this is an SQLite database, and no text"
-	Fenced       Kind = "the first line has ```, as a chat or a document marks a text: take out the lines that have it"
-)
-
-// signatures has the magic bytes with which each kind of file starts.
-var signatures = []struct {
-	bytes string
-	kind  Kind
-}{
-	{"PK\x03\x04", Zip},
-	{"\xd0\xcf\x11\xe0", OldWorkbook},
-	{"\x1f\x8b", Gzip},
-	{"\x28\xb5\x2f\xfd", Zstd},
-	{"%PDF-", PDF},
-	{"SQLite format 3\x00", Database},
-	{"```", Fenced},
-	{"0\x81", DER},
-	{"0\x82", DER},
-	{"0\x83", DER},
-}
-
-// headBytes is how much of a file is examined to determine its kind.
-const headBytes = 4096
-
-// KindOf returns the kind of a file that begins with head, or "" if it may be text.
-func KindOf(head []byte) Kind {
-	for _, b := range signatures {
-		switch {
-		case !bytes.HasPrefix(head, []byte(b.bytes)):
-		case b.kind == Zip && bytes.Contains(head, []byte("xl/")), b.kind == Zip && bytes.Contains(head, []byte("[Content_Types].xml")):
-			return Workbook
-		case b.kind == Zip && bytes.Contains(head, []byte("opendocument")):
-			return OpenDocument
-		default:
-			return b.kind
-		}
-	}
-	return ""
-}
-
-// Reader returns a reader that converts r to UTF-8 text. It drops a byte order mark, decodes UTF-16, and converts the
-// line endings of Windows and classic Mac OS.
+// Reader returns the text of r, with line feeds as line endings.
 func Reader(r io.Reader) io.Reader {
-	return reader{transform.NewReader(Lines(r), transform.Chain(encoding.UTF8Validator, lineFeeds{}))}
-}
-
-type reader struct{ io.Reader }
-
-func (r reader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	if errors.Is(err, encoding.ErrInvalidUTF8) {
-		err = ErrCharacters
-	}
-	return n, err
+	text := transform.NewReader(Lines(r), transform.Chain(encoding.UTF8Validator, lineFeeds{}))
+	return readFunc(func(p []byte) (int, error) {
+		n, err := text.Read(p)
+		if errors.Is(err, encoding.ErrInvalidUTF8) {
+			err = ErrNotText
+		}
+		return n, err
+	})
 }
 
 // Read is Reader for text in memory. Its parameters are the results of os.ReadFile, so that the two calls can be
@@ -105,60 +44,56 @@ func Read(text []byte, err error) ([]byte, error) {
 	return io.ReadAll(Reader(bytes.NewReader(text)))
 }
 
-// Lines is Reader for recordings, in which a line with invalid characters is refused without affecting the other lines.
-// It does not validate UTF-8, and converts line endings only if they are those of classic Mac OS.
-func Lines(r io.Reader) io.Reader { return &lines{in: bufio.NewReaderSize(r, 64<<10)} }
-
-// lines is the reader that Lines returns. It detects the encoding on the first Read.
-type lines struct {
-	in   *bufio.Reader
-	text io.Reader // the decoded input; nil until begin has chosen a decoder
-	err  error
+// ReadFile is Read with errors that name the file. load is os.ReadFile, which a package of the engine must not import.
+func ReadFile(load func(string) ([]byte, error), path string) ([]byte, error) {
+	text, err := Read(load(path))
+	if errors.Is(err, ErrNotText) {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return text, err
 }
 
-func (l *lines) Read(p []byte) (int, error) {
-	if l.text == nil && l.err == nil {
-		l.begin()
+// Lines is Reader for recordings, in which a line with invalid characters is refused without affecting the other lines,
+// and a value may contain a carriage return. It does not validate UTF-8, and converts line endings only if the text has
+// no line feeds. It waits for the first bytes of r.
+func Lines(r io.Reader) io.Reader {
+	text := bufio.NewReaderSize(decoded(r), bufferBytes)
+	start, _ := text.Peek(4) // a later read reports any error again
+
+	// UTF-16 without a mark is valid UTF-8 as long as its characters are ASCII, but half of its bytes are zero.
+	if slices.ContainsFunc(start, func(c byte) bool { return c < '\t' }) {
+		return readFunc(func([]byte) (int, error) { return 0, ErrNotText })
 	}
-	if l.err != nil {
-		return 0, l.err
+
+	// A line feed may still follow a carriage return that is the last buffered byte.
+	head, _ := text.Peek(text.Buffered())
+	if bytes.Contains(bytes.TrimSuffix(head, []byte("\r")), []byte("\r")) && !bytes.Contains(head, []byte("\n")) {
+		return transform.NewReader(text, lineFeeds{})
 	}
-	return l.text.Read(p)
+	return text
 }
 
-// begin examines the first bytes. It sets l.err if they are not text, and otherwise sets l.text to a reader that
-// decodes them.
-func (l *lines) begin() {
-	head, _ := l.in.Peek(len("SQLite format 3\x00")) // the longest magic bytes
-	if KindOf(head) != "" {
-		head, _ = l.in.Peek(headBytes)
-		l.err = KindOf(head)
-		return
-	}
+const bufferBytes = 64 << 10
 
-	// UTF-16 without a byte order mark is recognized by the zero bytes in its first two characters.
-	looksLittleEndian := len(head) >= 4 && head[0] != 0 && head[1] == 0 && head[2] != 0 && head[3] == 0
-	looksBigEndian := len(head) >= 4 && head[0] == 0 && head[1] != 0 && head[2] == 0 && head[3] != 0
-	decode := func(order unicode.Endianness) {
-		l.text = transform.NewReader(l.in, unicode.UTF16(order, unicode.UseBOM).NewDecoder())
-	}
-	l.text = l.in
-	switch {
-	case bytes.HasPrefix(head, []byte("\xef\xbb\xbf")):
-		_, l.err = l.in.Discard(3)
-	case bytes.HasPrefix(head, []byte("\xff\xfe")), looksLittleEndian:
-		decode(unicode.LittleEndian)
-	case bytes.HasPrefix(head, []byte("\xfe\xff")), looksBigEndian:
-		decode(unicode.BigEndian)
-	}
-
-	// A carriage return without any line feed suggests classic Mac OS, unless it is the last buffered byte, which a
-	// line feed may still follow.
-	buffered, _ := l.in.Peek(l.in.Buffered())
-	if i := bytes.IndexByte(buffered, '\r'); i >= 0 && i < len(buffered)-1 && bytes.IndexByte(buffered, '\n') < 0 {
-		l.text = transform.NewReader(l.text, lineFeeds{})
-	}
+// decoded drops a byte order mark, and converts the text that follows one of UTF-16. A read returns all the text that
+// has arrived, where the library returns 4 KiB, because callers recognize a format by their first read.
+func decoded(r io.Reader) io.Reader {
+	raw := bufio.NewReaderSize(r, bufferBytes)
+	text := transform.NewReader(raw, unicode.BOMOverride(transform.Nop))
+	return readFunc(func(p []byte) (int, error) {
+		n, err := text.Read(p)
+		for err == nil && n < len(p) && raw.Buffered() > 0 {
+			var more int
+			more, err = text.Read(p[n:])
+			n += more
+		}
+		return n, err
+	})
 }
+
+type readFunc func([]byte) (int, error)
+
+func (f readFunc) Read(p []byte) (int, error) { return f(p) }
 
 // lineFeeds is a transformer that replaces each CR LF and each lone CR by a line feed.
 type lineFeeds struct{ transform.NopResetter }

@@ -24,16 +24,13 @@ func TestReader(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"plain": want, "mark": "\ufeff" + want, "Windows": strings.ReplaceAll(want, "\n", "\r\n"), "old Mac": strings.ReplaceAll(want, "\n", "\r"),
-		"UTF-16": utf16("little"), "UTF-16, big": utf16("big"), "without a mark": utf16("little")[2:],
+		"UTF-16": utf16("little"), "UTF-16, big": utf16("big"),
 	} {
 		for _, in := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
 			if got, err := io.ReadAll(Reader(in)); err != nil || string(got) != want {
 				t.Errorf("%s: %q %v", name, got, err)
 			}
 		}
-	}
-	if got, err := Read([]byte("K\xfcche"), nil); !errors.Is(err, ErrCharacters) {
-		t.Errorf("Windows-1252: %q %v", got, err)
 	}
 	if long := bytes.Repeat([]byte("x\r\n"), 10_000); true {
 		if got, err := Read(long, nil); err != nil || len(got) != 20_000 {
@@ -42,18 +39,33 @@ func TestReader(t *testing.T) {
 	}
 }
 
-// TestOtherFiles: what is no text is known by its first bytes, whatever its name says.
-func TestOtherFiles(t *testing.T) {
-	for head, want := range map[string]Kind{
-		"PK\x03\x04\x14\x00[Content_Types].xml": Workbook, "PK\x03\x04 _rels/.rels xl/workbook.xml": Workbook, "PK\x03\x04 mimetypeapplication/vnd.oasis.opendocument.spreadsheet": OpenDocument,
-		"PK\x03\x04 a.csv": Zip, "\x1f\x8b\x08\x00": Gzip, "\x28\xb5\x2f\xfd\x04": Zstd, "0\x82\x01\x0a": DER, "\xd0\xcf\x11\xe0\xa1\xb1": OldWorkbook, "```yaml\na: 1\n```\n": Fenced, "%PDF-1.7\n%\xe2\xe3": PDF, "SQLite format 3\x00\x10\x00": Database,
+func TestOtherEncodingsAreRefused(t *testing.T) {
+	for name, text := range map[string]string{
+		"Windows-1252":               "K\xfcche",
+		"Windows-1252 behind a mark": "\ufeffK\xfcche",
+		"UTF-16 without a mark":      "i\x00d\x00\n\x00",
+		"the same, big-endian":       "\x00i\x00d\x00\n",
+		"UTF-32":                     "\xff\xfe\x00\x00i\x00\x00\x00",
+		"zip":                        "PK\x03\x04 a.csv",
+		"gzip":                       "\x1f\x8b\x08\x00",
 	} {
-		if _, err := Read([]byte(head), nil); !errors.Is(err, want) {
-			t.Errorf("%q: %v, want %v", head, err, want)
+		_, err := ReadFile(func(string) ([]byte, error) { return []byte(text), nil }, "a.csv")
+		if !errors.Is(err, ErrNotText) || !strings.HasPrefix(err.Error(), "a.csv: ") {
+			t.Errorf("%s: %v", name, err)
 		}
-		if _, err := io.ReadAll(Lines(strings.NewReader(head))); !errors.Is(err, want) {
-			t.Errorf("lines of %q: %v, want %v", head, err, want)
-		}
+	}
+}
+
+func TestLines(t *testing.T) {
+	if _, err := io.ReadAll(Lines(strings.NewReader("a\x00 \x00b\x00"))); !errors.Is(err, ErrNotText) {
+		t.Errorf("UTF-16 without a mark: %v", err)
+	}
+	long := strings.Repeat("x", 20_000) + "\n"
+	if n, err := Lines(strings.NewReader(long)).Read(make([]byte, bufferBytes)); n != len(long) {
+		t.Errorf("the first read has %d bytes of a long line: %v", n, err)
+	}
+	if got, err := io.ReadAll(Lines(strings.NewReader("a\rb\nc"))); err != nil || string(got) != "a\rb\nc" {
+		t.Errorf("a carriage return in a value: %q %v", got, err)
 	}
 	if got, err := io.ReadAll(Lines(strings.NewReader("\ufeffa\r\nK\xfcche\n"))); err != nil || string(got) != "a\r\nK\xfcche\n" {
 		t.Errorf("lines are left as they are: %q %v", got, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"signalbox/cmd/signalbox/replay"
+	"signalbox/core/catalog/workbook"
 	"signalbox/edge/decode/lineproto"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -138,7 +139,7 @@ func (m *Import) read(ctx context.Context, file *os.File) (notes []string, err e
 			}
 			return m.addRow(ctx, path, number, 0, row)
 		})
-	case textfile.KindOf(head) == textfile.Workbook:
+	case workbook.Is(head):
 		return m.readWorkbook(ctx, path, plain)
 	case bytes.Contains(flux, []byte(",_field")) && ddl.Ordinal(m.fileSchema(), "_value") < 0:
 		return m.readFlux(ctx, path, plain)

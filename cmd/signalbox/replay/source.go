@@ -111,7 +111,7 @@ func (s *source) open(name string) error {
 	}
 
 	lines := bufio.NewReaderSize(textfile.Lines(plain), 256<<10)
-	if _, err = lines.Peek(1); errors.As(err, new(textfile.Kind)) {
+	if _, err = lines.Peek(1); errors.Is(err, textfile.ErrNotText) {
 		return errcode.Errorf(errcode.Invalid, "%s: %w", name, err)
 	}
 	head, _ = lines.Peek(lines.Buffered()) // do not wait for more, because the input may be a pipe

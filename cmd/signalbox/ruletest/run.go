@@ -114,7 +114,7 @@ func testFiles(paths []string) (out []string, err error) {
 }
 
 func runFile(ctx context.Context, opt Options, path string) (all []Result, err error) {
-	body, err := textfile.Read(os.ReadFile(path))
+	body, err := textfile.ReadFile(os.ReadFile, path)
 	if err != nil {
 		return nil, err
 	}

@@ -30,6 +30,16 @@ type Book struct {
 	uses1904 bool // dates count days from 1904 instead of 1900
 }
 
+// HeadBytes is how much of a file Is needs.
+const HeadBytes = 4096
+
+// Is reports whether a file that begins with head is a workbook: a zip archive with the entries of Office Open XML.
+func Is(head []byte) bool {
+	head = head[:min(len(head), HeadBytes)]
+	hasEntry := bytes.Contains(head, []byte("xl/")) || bytes.Contains(head, []byte("[Content_Types].xml"))
+	return bytes.HasPrefix(head, []byte("PK\x03\x04")) && hasEntry
+}
+
 // Open reads a workbook.
 func Open(in io.Reader) (b *Book, err error) {
 	defer wrapReadError(&err)

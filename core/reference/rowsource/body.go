@@ -66,10 +66,7 @@ func pageOf(resp *response, path string, schema *column.Schema) (*page, error) {
 func decode(resp *response) ([]byte, error) {
 	text := bytes.NewBuffer(make([]byte, 0, len(resp.body)+bytes.MinRead))
 	_, err := text.ReadFrom(textfile.Reader(bytes.NewReader(resp.body)))
-	if !errors.Is(err, textfile.ErrCharacters) {
-		if err != nil {
-			return nil, fmt.Errorf("the response is not CSV or JSON: %w", err)
-		}
+	if err == nil {
 		return text.Bytes(), nil
 	}
 
@@ -80,8 +77,10 @@ func decode(resp *response) ([]byte, error) {
 			"server send UTF-8, or a header such as Content-Type: text/csv; charset=windows-1252")
 	}
 	text.Reset()
-	_, err = text.ReadFrom(textfile.Reader(charset.NewDecoder().Reader(bytes.NewReader(resp.body))))
-	return text.Bytes(), err
+	if _, err = text.ReadFrom(textfile.Reader(charset.NewDecoder().Reader(bytes.NewReader(resp.body)))); err != nil {
+		return nil, fmt.Errorf("the response is not CSV or JSON: %w", err)
+	}
+	return text.Bytes(), nil
 }
 
 // open returns a reader of the page's text.

@@ -201,7 +201,7 @@ func readSecret(value string) (string, error) {
 	if !isFile {
 		return value, nil
 	}
-	text, err := textfile.Read(os.ReadFile(path))
+	text, err := textfile.ReadFile(os.ReadFile, path)
 	return strings.TrimRight(string(text), "\n"), err
 }
 
