@@ -13,8 +13,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
-
 	"signalbox/edge/decode"
 	"signalbox/internal/textfile"
 )
@@ -343,8 +341,8 @@ func parseMessage(text []byte) (m Message, more bool, err error) {
 
 // parseJSONMessage parses a message in the form of a jsonLine.
 func parseJSONMessage(text []byte) (m Message, err error) {
-	if !utf8.Valid(text) { // An editor may have saved the file in the legacy Windows encoding.
-		text, _ = charmap.Windows1252.NewDecoder().Bytes(text)
+	if !utf8.Valid(text) {
+		return m, textfile.ErrNotText
 	}
 
 	var l jsonLine

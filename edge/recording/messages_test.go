@@ -52,10 +52,10 @@ func TestMessagesAreReadAsTheyWere(t *testing.T) {
 }
 
 func TestMessagesOfOtherPrograms(t *testing.T) {
-	got := readAll(t, strings.NewReader(strings.ReplaceAll(`{"tst":"2026-12-17T21:09:58.451059Z+0000","topic":"a/b","qos":0,"retain":1,"payloadlen":4,"payload":"x\"ä"}
+	got := readAll(t, strings.NewReader(`{"tst":"2026-12-17T21:09:58.451059Z+0000","topic":"a/b","qos":0,"retain":1,"payloadlen":4,"payload":"x\"ä"}
 {"tst":"2026-12-17T21:09:58.451059Z+0000","topic":"a/j","qos":0,"retain":0,"payload":{"t":21.5}}
 # noted by hand
-{"topic":"a/old","payload":"K\xfcche"}
+{"topic":"a/old","payload":"Küche"}
 house/hall 21.5 °C
 2026-01-01T08:00:05+0200 house/bath on
 pretty {
@@ -65,7 +65,7 @@ pretty {
 gone (null)
 cut {"t":
 next 1
-`, `\xfc`, "\xfc")))
+`))
 	want := []string{"a/b x\"ä", `a/j {"t":21.5}`, "a/old Küche", "house/hall 21.5 °C", "house/bath on", "pretty {\n  \"t\": [1,\n  2]\n}", "gone ", `cut {"t":`, "next 1"}
 	if len(got) != len(want) {
 		t.Fatalf("%d messages, want %d", len(got), len(want))
@@ -100,6 +100,7 @@ func TestAKilledRecording(t *testing.T) {
 	for text, want := range map[string]string{
 		line("a") + "\n" + line("b")[:50]:                                           "a !2",
 		line("a") + "\n" + line("b")[:50] + line("c") + "\n" + line("d"):            "a !2 c d",
+		line("a") + "\n" + line("K\xfcche") + "\n" + line("b"):                      "a !2 b",
 		line("a") + "\nnovalue\n" + line("b"):                                       "a !2 b",
 		line("a") + "\n" + strings.Repeat("x", MaxMessageLine+1) + "\n" + line("b"): "a !2 b",
 	} {
