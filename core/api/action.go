@@ -13,15 +13,16 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/internal/errcode"
 	"signalbox/internal/quantity"
+	"signalbox/internal/usertime"
 )
 
 // Action is the body of POST /v1/alerts. It silences, acknowledges or closes alerts.
 type Action struct {
 	Do      string   `json:"do"`                // silence, unsilence, ack, unack or close
 	Match   []string `json:"match,omitempty"`   // which alerts: alertname=BusFull, bus_id=~"b1.*", id=…; all conditions hold
-	From    string   `json:"from,omitempty"`    // when a silence starts: RFC 3339; "" = now
+	From    string   `json:"from,omitempty"`    // when a silence starts: a date or a time; "" = now
 	For     string   `json:"for,omitempty"`     // how long a silence lasts: 30m, 2h, 3d
-	Until   string   `json:"until,omitempty"`   // when a silence ends, as an alternative to For: RFC 3339
+	Until   string   `json:"until,omitempty"`   // when a silence ends, as an alternative to For: a date or a time
 	Silence uint64   `json:"silence,omitempty"` // the ID of the silence that unsilence ends
 	Why     string   `json:"why,omitempty"`
 }
@@ -64,6 +65,19 @@ type Ack struct {
 	Why string `json:"why,omitempty"`
 }
 
+// silenceTime parses the start or end of a silence, and returns it in µs. It refuses a bare duration, which means
+// "ago" elsewhere, whereas here the user means a time to come.
+func silenceTime(text string) (int64, error) {
+	if _, err := quantity.Micros(text); err == nil {
+		return 0, fmt.Errorf(`%q is a duration: give it as "for", or write a time such as 2026-12-24T18:00:00Z`, text)
+	}
+	t, err := usertime.Parse(text, time.Now().UTC())
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a time: write it like 2026-12-24T18:00:00Z", text)
+	}
+	return t.At.UnixMicro(), nil
+}
+
 // act serves POST /v1/alerts.
 func (s *Server) act(w http.ResponseWriter, r *http.Request) (any, error) {
 	const must = `the body must be like {"do": "silence", "match": ["alertname=BusFull"], "for": "2h", "why": "…"}`
@@ -81,14 +95,10 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request) (any, error) {
 		c.For, err = quantity.Micros(req.For)
 	}
 	if err == nil && req.From != "" {
-		var t time.Time
-		t, err = time.Parse(time.RFC3339, req.From)
-		c.From = t.UnixMicro()
+		c.From, err = silenceTime(req.From)
 	}
 	if err == nil && req.Until != "" {
-		var t time.Time
-		t, err = time.Parse(time.RFC3339, req.Until)
-		c.Until = t.UnixMicro()
+		c.Until, err = silenceTime(req.Until)
 	}
 	if err != nil {
 		return nil, errcode.Errorf(errcode.Invalid, "%s: %w", req.Do, err)

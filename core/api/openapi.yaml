@@ -179,8 +179,8 @@ paths:
       summary: Silence, acknowledge or close alerts
       description: >-
         "do" is silence, unsilence, ack, unack or close. "match" lists label conditions that must all hold, such as
-        alertname=BusFull. A silence needs "for" (2h) or "until" (RFC 3339), and may start later, at "from";
-        unsilence takes its id in "silence".
+        alertname=BusFull. A silence needs "for" (2h) or "until", and may start later, at "from". These two are dates
+        or times, in UTC unless they have an offset. unsilence takes its id in "silence".
       requestBody:
         required: true
         content:

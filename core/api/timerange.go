@@ -10,9 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/catalog"
 	"signalbox/core/web/dashboard"
-	"signalbox/core/web/semantics"
 	"signalbox/core/web/timeuse"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -21,6 +19,7 @@ import (
 	"signalbox/engine/sql"
 	"signalbox/internal/errcode"
 	"signalbox/internal/lists"
+	"signalbox/internal/usertime"
 	"signalbox/internal/zone"
 )
 
@@ -87,9 +86,6 @@ func readRange(tables func() []engine.TableInfo, q url.Values, now time.Time) (r
 	return r, err
 }
 
-// wallLayouts are the formats of times without an offset. Such times are read in the zone of the request.
-var wallLayouts = []string{time.DateOnly, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04", "2006-01-02T15:04:05"}
-
 // readBounds parses the parameters from and to. An open bound is zero. If from names a calendar period and there is no
 // to, the range ends with that period.
 func readBounds(q url.Values, now time.Time) (from, to time.Time, err error) {
@@ -100,19 +96,11 @@ func readBounds(q url.Values, now time.Time) (from, to time.Time, err error) {
 		if text == "" || text == dashboard.AllTime {
 			return start, end, nil
 		}
-		if start, end, ok := dashboard.Calendar(text, now.In(place)); ok {
-			return start, end, zoneErr
+		t, err := usertime.Parse(text, now.In(place))
+		if t.Local {
+			err = zoneErr
 		}
-		if at, err := time.Parse("2006-01-02T15:04Z07:00", text); err == nil {
-			return at, end, zoneErr
-		}
-		for _, layout := range wallLayouts {
-			if wall, err := time.Parse(layout, text); err == nil {
-				return time.UnixMicro(semantics.FromWall(wall.UnixMicro(), place)), end, zoneErr
-			}
-		}
-		start, err = catalog.When(text, now)
-		return start, end, err
+		return t.At, t.End, err
 	}
 
 	from, to, err = read(q.Get("from"))

@@ -15,6 +15,7 @@ import (
 	"signalbox/core/document"
 	"signalbox/core/web/series"
 	"signalbox/engine/sql"
+	"signalbox/internal/usertime"
 	"signalbox/internal/yamlfile"
 	"signalbox/internal/zone"
 )
@@ -109,7 +110,7 @@ func firstErrorIn(title string, errs ...error) error {
 }
 
 func checkRange(text string) error {
-	_, _, isCalendar := Calendar(text, time.Unix(0, 0).UTC())
+	_, _, isCalendar := usertime.Calendar(text, time.Unix(0, 0).UTC())
 	if isCalendar || IsLength(text) || slices.Contains([]string{"", AllTime}, text) {
 		return nil
 	}

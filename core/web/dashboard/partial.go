@@ -11,6 +11,7 @@ import (
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 	"signalbox/internal/quantity"
+	"signalbox/internal/usertime"
 )
 
 // PartialWarnings lists the panels whose values depend on rows that their time range leaves out. table looks up a
@@ -68,7 +69,7 @@ func longestOf(name string) time.Duration {
 	}
 
 	newYearsEve := time.Date(2023, 12, 31, 0, 0, 0, 0, time.UTC) // it ends a week, a month and a year
-	start, _, ok := Calendar(name, newYearsEve)
+	start, _, ok := usertime.Calendar(name, newYearsEve)
 	if !ok {
 		return day
 	}

@@ -2,10 +2,7 @@ package dashboard
 
 import (
 	"regexp"
-	"strings"
 	"time"
-
-	"signalbox/internal/zone"
 )
 
 // AllTime is the range without bounds.
@@ -18,31 +15,6 @@ var rangeLength = regexp.MustCompile(`^[1-9]\d{0,3}[mhd]$`)
 
 // IsLength reports whether a range is a duration, such as 24h.
 func IsLength(text string) bool { return rangeLength.MatchString(text) }
-
-// Calendar resolves a range such as today or "this week" in the zone of now. A period that is still running has a
-// zero end. Weeks begin on Monday. core/web/page/static/calendar.js does the same in the browser.
-func Calendar(name string, now time.Time) (start, end time.Time, ok bool) {
-	year, month, day := now.Date()
-
-	// midnight avoids time.Date in the local zone, which is ambiguous if clocks change at midnight.
-	midnight := func(month time.Month, day int) time.Time {
-		return time.Unix(zone.Moment(now.Location(), time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Unix()), 0)
-	}
-
-	switch strings.NewReplacer(" ", "-", "_", "-").Replace(name) {
-	case "today":
-		start = midnight(month, day)
-	case "yesterday":
-		start, end = midnight(month, day-1), midnight(month, day)
-	case "this-week":
-		start = midnight(month, day-(int(now.Weekday())+6)%7)
-	case "this-month":
-		start = midnight(month, 1)
-	case "this-year":
-		start = midnight(time.January, 1)
-	}
-	return start, end, !start.IsZero()
-}
 
 // maxBuckets is the most times that :interval fits into a range. Only the longest interval, one day, may fit more
 // often.
