@@ -201,10 +201,8 @@ func TestMessagesThatMeanSomethingElse(t *testing.T) {
 		`{"id":"a","ts":NOW,"temps":[85.0,-18,60]}`: "column `vat.temps_0` of device `vats a` jumped from 4.3 to 85",
 		`{"id":"a","ts":NOW,"temps":[-9999,-18,60]}`: "column `vat.temps_0` of device `vats a` jumped from 4.3 to " +
 			"-9999",
-		`{"id":"a","ts":NOW,"temps":[4.#,-127,60]}`:       "", // the tables leave it out
-		`{"id":"a","ts":NOW,"temps":[null,-18,6#]}`:       "",
-		`{"id":"a","ts":1773727200,"temps":[4.#,-18,60]}`: "the clock of device `vats a` is stuck",
-		`{"id":"a","ts":1773727200,"temps":[4.5,-18,60]}`: "", // a gateway repeats the last reading
+		`{"id":"a","ts":NOW,"temps":[4.#,-127,60]}`: "", // the tables leave it out
+		`{"id":"a","ts":NOW,"temps":[null,-18,6#]}`: "",
 	} {
 		folder := t.TempDir()
 		if err := os.WriteFile(filepath.Join(folder, "a.sql"), []byte("CREATE STREAM vat (time TIMESTAMP, id STRING) OPTIONS (key 'id'); -- temps_1 > -99"), 0o600); err != nil {

@@ -269,6 +269,7 @@ func (w *watcher) look(s edge.Status) {
 	w.notices.set("messages", w.faults.notice(&s, w.Program, w.Folder, time.Now()))
 	w.notices.set("new names", newNames(s.NewNames, w.cfg.LeftOut, w.Program, w.Folder))
 	w.notices.set("the clocks of devices", clocks(&s))
+	w.notices.set("stuck clocks", stuckClocks(&s))
 
 	if w.node.IsCurrent() { // a node that is catching up may not know its streams yet
 		w.notices.set("the streams", w.refused(&s))
@@ -363,6 +364,17 @@ func (w *watcher) refused(s *edge.Status) string {
 
 	return "Readings are rejected, because no .sql file declares their stream. " + toDeclare(w.node.Tables(), missing,
 		w.cfg.Mappings)
+}
+
+// stuckClocks returns the notice about the devices that the agent has found to repeat a timestamp, or "".
+func stuckClocks(s *edge.Status) string {
+	var found []string
+	for _, f := range s.Faults {
+		if f.Reason == decode.RepeatedTime {
+			found = append(found, text.Visible(f.Detail))
+		}
+	}
+	return findingsNotice(found, "Device %s.\nThis notice ends when you change the mappings in %s")
 }
 
 // clocks returns the notice about devices whose clocks are wrong by a minute or more, or "". The alert DeviceClock has

@@ -155,3 +155,26 @@ func TestALastWillIsNothingToMend(t *testing.T) {
 	f.after(0, "(occurrences: 1)", "offline")
 	f.after(0, "discover --add shop", "offline")
 }
+
+func TestTheAgentsStuckClockIsReported(t *testing.T) {
+	for name, c := range map[string]struct {
+		afterMidnight, change int
+		reported              bool
+	}{
+		"stuck":                         {afterMidnight: 21_007, change: 1, reported: true},
+		"a gateway repeats one reading": {afterMidnight: 21_007},
+		"a daily total":                 {change: 1},
+	} {
+		f := newFreezers(t)
+		stamp := f.now.Truncate(24*time.Hour).Unix() + int64(c.afterMidnight)
+		for i := range 15 {
+			f.send("f1", fmt.Sprintf(`{"time":%d,"t0":%d}`, stamp, i*c.change))
+			f.now = f.now.Add(10 * time.Second)
+		}
+
+		said := stuckClocks(&edge.Status{Faults: f.decoder.Standing()})
+		if strings.Contains(said, "f1 repeats a timestamp while its values change") != c.reported {
+			t.Errorf("%s: %q", name, said)
+		}
+	}
+}

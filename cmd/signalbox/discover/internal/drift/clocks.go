@@ -13,20 +13,6 @@ import (
 	"signalbox/edge/recording"
 )
 
-// clockState tracks one device's timestamps, to detect a frozen clock.
-type clockState struct {
-	time    int64
-	numbers string // of the last reading
-	repeats int    // readings with this time but different numbers
-	since   int64  // when the first of them was received
-}
-
-// A clock is frozen after this many readings with one timestamp, over longer than minute resolution explains.
-const (
-	frozenReadings = 5
-	frozenFor      = int64(2 * time.Minute)
-)
-
 // note keeps the first example of a change, so that its notice is printed once.
 func (w *Watch) note(about, format string, args ...any) {
 	if w.Found.Changes[about] == "" {
@@ -40,30 +26,6 @@ func (w *Watch) noteMissingKey(stream, topic string, missing []string) {
 		"topic `%s`, so they are all treated as one device. If the field was renamed, let the column in %s read the "+
 		"old and the new name, with from: \"first($.OLD, $.NEW)\"",
 		stream, prose.Names(missing), prose.Clean(topic, 80), model.EdgeFile)
-}
-
-// checkFrozenClock reports values that change under one timestamp. A gateway that resends a reading repeats both.
-func (w *Watch) checkFrozenClock(stream, device string, at, received int64, numbers []float64) {
-	who := "clock of " + stream + " " + device
-	now := fmt.Sprint(numbers)
-	h := track(w, w.clocks, who, clockState{})
-
-	switch {
-	case h == nil:
-	case at != h.time:
-		if h.time != 0 { // the first reading does not show that it runs
-			delete(w.Found.Changes, who)
-		}
-		*h = clockState{time: at, numbers: now, since: received}
-	case now != h.numbers:
-		h.numbers = now
-		h.repeats = h.repeats + 1
-		if h.repeats >= frozenReadings && received-h.since > frozenFor {
-			w.note(who, "the clock of device `%s` is stuck while its values change, so new readings get an old "+
-				"timestamp. Fix the clock, or use the time of receipt by setting time: {from: received} in %s",
-				prose.Clean(device, 100), model.EdgeFile)
-		}
-	}
 }
 
 // clockJump tracks one device's timestamps, to detect a backward jump.

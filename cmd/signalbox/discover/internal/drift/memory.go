@@ -98,6 +98,9 @@ func (w *Watch) Recall(old *Memory, edited Edit) {
 		return edited(stream, column) && (edited(stream, ItsRows) || w.recalculated(old, stream, column))
 	}
 	ends := func(about, _ string) bool {
+		if strings.HasPrefix(about, "clock of ") { // stored by release 0.9.0 or older; the agent reports stuck clocks
+			return true
+		}
 		ofUnit := old.Found.Scales[about] != "" || strings.HasPrefix(about, aboutDegrees) ||
 			strings.HasPrefix(about, "unit of ")
 		if ofUnit || strings.HasPrefix(about, aboutClockJump) {

@@ -42,7 +42,6 @@ type Watch struct {
 	topics     topicTracker
 	labels     map[string]*labelHistory
 	turns      map[string]*recentValues
-	clocks     map[string]*clockState
 	clockJumps map[string]*clockJump
 	ownTimes   map[string]bool // streams with clock: keep
 	renames    map[string][]renamedColumn
@@ -57,7 +56,7 @@ func NewWatch(files []ddl.File, mappings []decode.Mapping) *Watch {
 	w := &Watch{Memory: Memory{Columns: map[string]*columnState{}, Series: map[string]*series{},
 		Units: map[string]string{}, Words: map[string]*stateFormat{}},
 		sharing: map[string]*Sharing{}, labels: map[string]*labelHistory{}, turns: map[string]*recentValues{},
-		clocks: map[string]*clockState{}, steps: map[string]*degreeStep{}, shared: map[string]string{},
+		steps: map[string]*degreeStep{}, shared: map[string]string{},
 		nameColumns: map[string]bool{}, valueColumns: map[string]bool{}}
 	w.Found.Scales = map[string]string{}
 	w.Found.Shared = w.shared
@@ -215,9 +214,6 @@ func (w *Watch) checkReadings(m *recording.Message, b *column.Batch) {
 
 		at := b.Cols[b.Schema.Time].Datum(row).I
 		newest[device] = max(newest[device], at)
-		if b.Len == 1 && at != m.At.UnixNano() {
-			w.checkFrozenClock(b.Schema.Name, device, at, m.At.UnixNano(), numbers)
-		}
 
 		texts := ""
 		for i, f := range fields {
