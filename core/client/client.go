@@ -43,7 +43,8 @@ type Access struct {
 	DataDir string
 }
 
-// New returns a client for a comma-separated list of nodes. It reads its token and CA from the environment.
+// New returns a client for a comma-separated list of nodes. It reads its token and CA from the environment. Without a
+// token, it uses the admin.key of a loopback node that asks for a login, if the user can read that file.
 func New(nodes string) *Client { return NewWith(nodes, Access{}) }
 
 // NewWith returns a client for a comma-separated list of nodes. With Access.DataDir it ignores the list, and talks to
@@ -68,6 +69,8 @@ func NewWith(nodes string, a Access) *Client {
 	c.http = &http.Client{Timeout: 6 * time.Minute}
 	if conf.RootCAs != nil {
 		c.http.Transport = &http.Transport{TLSClientConfig: conf, Proxy: http.ProxyFromEnvironment}
+	} else if c.token == "" {
+		c.http.Transport = &localKeys{next: http.DefaultTransport}
 	}
 
 	defaultScheme := "http://"
