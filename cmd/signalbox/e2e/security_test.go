@@ -163,5 +163,5 @@ func TestLogin(t *testing.T) {
 	if err := chromedp.Do(b.ctx, chromedp.Navigate("about:blank"), chromedp.Navigate("http://"+addr+"/login.html#"+secret)); err != nil {
 		t.Fatal(err)
 	}
-	shows("the token of the link, and no longer in the address", "document.getElementById('token').value === '"+secret+"' && location.hash === ''")
+	shows("the page, without the token of the link", "location.pathname === '/' && location.hash === '' && document.querySelector('.switches button[title^=\"ann\"]') !== null")
 }

@@ -1,6 +1,8 @@
 // @ts-check
 // Single sign-on. The provider sends the browser back to the login page, which hands the code to the node.
 
+import { fetchOnceStarted } from './started.js';
+
 const button = /** @type {HTMLButtonElement} */ (document.getElementById('sso'));
 const message = /** @type {HTMLElement} */ (document.getElementById('sso-error'));
 
@@ -41,6 +43,4 @@ async function finish(query) {
 const query = new URLSearchParams(location.search);
 if (query.has('state')) finish(query).catch(show);
 button.onclick = () => start().catch(show);
-fetch('v1/login').then((response) => response.json()).then((me) => { button.hidden = !me.sso; }, show);
-
-export {};
+fetchOnceStarted('v1/login').then((response) => response.json()).then((me) => { button.hidden = !me.sso; }, show);

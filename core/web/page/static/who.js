@@ -1,10 +1,12 @@
 // Who is logged in, with the way out.
 
 import { get } from './api.js';
+import { fetchOnceStarted } from './started.js';
 
 const RENEW_EVERY = 3600000; // ms
 
-const me = await get('v1/login').catch(() => ({})); // the page itself says that the node is away
+// If this fails, the page itself says that the node is unreachable.
+const me = await fetchOnceStarted('v1/login').then((response) => response.json()).catch(() => ({}));
 if (me.name && !me.open) {
   const out = document.createElement('button');
   out.type = 'button';
