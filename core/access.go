@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -21,14 +22,20 @@ import (
 )
 
 // access sets up authentication for the node's port, and writes a new admin.key. Only a node that listens on loopback
-// without TLS accepts requests without a token.
+// without TLS accepts requests without a token, and only until the cluster has a login.
 func (n *Node) access(p *parts) (*api.Access, error) {
 	a := &api.Access{Open: n.IsOpen(), Clock: p.clocks.Now, Agent: agentOf, Secure: isSecure, Plain: n.tls.Server == nil}
 	a.Declared = func() []fsm.Pass {
 		usable, _ := n.cfg.declaredTokens() // status reports the others
 		return usable
 	}
+	a.HadLogin = func() bool { return n.hadLogin(p) }
+	a.Current = func() error { return p.members.Current() }
 
+	var err error
+	if a.DataDir, err = filepath.Abs(n.cfg.DataDir); err != nil {
+		return nil, err
+	}
 	var token string
 	token, a.Key = api.NewKey()
 	p.keyFile = client.KeyFile{Token: token}
@@ -147,7 +154,7 @@ func (n *Node) leaderForAgents(p *parts) string {
 	return addr
 }
 
-// IsOpen reports whether local clients need no token.
+// IsOpen reports whether local clients need no token until the cluster has its first login.
 func (n *Node) IsOpen() bool { return n.tls.Server == nil && isLoopback(members.Host(n.cfg.Listen)) }
 
 // URL returns the address of the web UI and the API for local clients.
@@ -173,14 +180,6 @@ func (n *Node) PageURL() string {
 		}
 	}
 	return n.URL()
-}
-
-// loginURL returns the URL at which users log in, or "" if no login is required.
-func (n *Node) loginURL() string {
-	if n.IsOpen() {
-		return ""
-	}
-	return n.PageURL()
 }
 
 // localAddress turns a listen address into an address that local clients can dial.

@@ -226,7 +226,7 @@ func (c *cluster) stop(m *member) {
 }
 
 func (c *cluster) status(m *member) (s api.Status, err error) {
-	res, err := http.Get("http://" + m.cfg.Listen + "/v1/status")
+	res, err := m.asAdmin().Get("http://" + m.cfg.Listen + "/v1/status")
 	if err != nil {
 		return s, err
 	}
@@ -279,7 +279,7 @@ func (c *cluster) post(m *member, path string, body any) (int, string) {
 
 func (c *cluster) send(m *member, path, kind string, body []byte) (int, string) {
 	c.t.Helper()
-	res, err := http.Post("http://"+m.cfg.Listen+path, kind, bytes.NewReader(body))
+	res, err := m.asAdmin().Post("http://"+m.cfg.Listen+path, kind, bytes.NewReader(body))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -324,7 +324,7 @@ type answer struct {
 
 func (c *cluster) query(m *member, sql string) (a answer, err error) {
 	b, _ := json.Marshal(map[string]string{"query": sql})
-	res, err := http.Post("http://"+m.cfg.Listen+"/v1/query", "application/json", bytes.NewReader(b))
+	res, err := m.asAdmin().Post("http://"+m.cfg.Listen+"/v1/query", "application/json", bytes.NewReader(b))
 	if err != nil {
 		return a, err
 	}

@@ -368,6 +368,7 @@ func (n *Node) run(ctx context.Context) error {
 	})
 	spawn(func(ctx context.Context) { n.reportHealth(ctx, p) })
 	spawn(func(ctx context.Context) { n.keepCertificates(ctx, p) })
+	spawn(func(ctx context.Context) { n.recordFirstLogin(ctx, p) })
 	spawn(func(ctx context.Context) { p.proposer.Tick(ctx, n.cfg.TickEvery) })
 	spawn(func(ctx context.Context) { p.agents.WatchIdle(ctx, n.cfg.IdleTimeout, p.machine.Batches) })
 	spawn(func(ctx context.Context) { n.watchNodes(ctx, p) })

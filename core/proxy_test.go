@@ -117,7 +117,11 @@ func TestPublicFeedBehindNginx(t *testing.T) {
 		proxy + feed + "?age=1&%74able=staff_cars": "public",
 		proxy + "/v1/status":                       "404 Not Found",
 	} {
-		res, err := http.Get("http://" + url)
+		web := http.DefaultClient
+		if strings.HasPrefix(url, m.cfg.Listen) {
+			web = m.asAdmin()
+		}
+		res, err := web.Get("http://" + url)
 		if err != nil {
 			t.Fatal(err)
 		}

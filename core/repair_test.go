@@ -286,9 +286,9 @@ func TestAnEntryThatIsLostEverywhere(t *testing.T) {
 	}
 }
 
-// says is what a node answers everybody.
+// says is what a node answers an admin.
 func (c *cluster) says(m *member) string {
-	res, err := http.Get("http://" + m.cfg.Listen + "/v1/status")
+	res, err := m.asAdmin().Get("http://" + m.cfg.Listen + "/v1/status")
 	if err != nil {
 		return ""
 	}

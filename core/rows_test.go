@@ -121,7 +121,7 @@ func TestPeopleEditRowsAtAFollower(t *testing.T) {
 	send("bob", api.RowsPath, "{"+f7+`"delete": true, "overwrite": true}`)
 	changes, err := c.query(m, "SELECT _changed_by, _change_type, celsius FROM `limits$changes` "+
 		"WHERE _change_type <> 'update_preimage' ORDER BY _commit_version")
-	const want = "[[ann insert NaN] [ann update_postimage -18] [local update_postimage -18] [bob delete -18]]"
+	const want = "[[ann insert NaN] [ann update_postimage -18] [admin.key update_postimage -18] [bob delete -18]]"
 	if got := strings.ReplaceAll(fmt.Sprint(changes.Rows), ".0", ""); got != want || saved.Load() != 1 {
 		t.Errorf("%d concurrent edits were saved: %s %v", saved.Load(), got, err)
 	}

@@ -3,7 +3,6 @@ package core_test
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -109,7 +108,7 @@ func newDepotNode(t *testing.T, start int64, buses ...string) depotNode {
 	c.apply(m, "routes.csv", "route\nR1\n")
 	c.apply(m, "vehicles.csv", depotMembers)
 	c.apply(m, "depots.yaml", depotDocuments)
-	d := &described{t: t, web: &http.Client{Timeout: patience}, base: "http://" + m.cfg.Listen, succeeded: map[string]bool{}}
+	d := &described{t: t, web: m.asAdmin(), base: "http://" + m.cfg.Listen, succeeded: map[string]bool{}}
 	d.load()
 	for i, name := range buses {
 		a := &agent{t: t, name: name, install: [16]byte{byte(i + 1)}, addrs: c.addrs()}

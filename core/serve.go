@@ -48,7 +48,7 @@ func (n *Node) serve(p *parts) {
 	reg.MustRegister(metrics.Collector(status), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 
 	s := &api.Server{
-		Access: p.access, Authority: p.authority, PageURL: n.loginURL(), Leader: func() http.Handler { return leaderProxy(p) },
+		Access: p.access, Authority: p.authority, PageURL: n.PageURL(), Leader: func() http.Handler { return leaderProxy(p) },
 		State: p.machine, Queries: p.queries, Hosts: n.hosts(), Catalog: p.catalog,
 		Events: p.events, Agents: p.agents, Receivers: p.notifier,
 		Metrics:   promhttp.HandlerFor(reg, promhttp.HandlerOpts{}),
@@ -129,7 +129,7 @@ func withTLS(ctx context.Context, c net.Conn) context.Context {
 
 func (n *Node) handshakePanicked(v any) { _ = n.panics.Record("a handshake", v) }
 
-// hosts returns the Host names that this node accepts. If requests need a token, it returns nil, which accepts any
+// hosts returns the Host names that this node accepts. Unless the node is open, it returns nil, which accepts any
 // name.
 func (n *Node) hosts() *api.Hosts {
 	if !n.IsOpen() {

@@ -102,8 +102,8 @@ func (s *virtualSite) launch() {
 	s.check(err)
 	s.node.WithBug(s.bug)
 	dial := s.node.WithoutSockets()
-	s.http = &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
-		DialContext: func(context.Context, string, string) (net.Conn, error) { return dial(), nil }}}
+	s.http = &http.Client{Transport: keyHolder{s.cfg.DataDir, &http.Transport{DisableKeepAlives: true,
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return dial(), nil }}}}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
 	go func() { done <- s.node.Run(ctx) }()

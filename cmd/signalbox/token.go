@@ -64,6 +64,9 @@ func createTokenCommand() *cobra.Command {
 		if made.Warning != "" {
 			fmt.Fprintln(c.ErrOrStderr(), "Warning:", made.Warning)
 		}
+		if made.Notice != "" {
+			fmt.Fprintln(c.ErrOrStderr(), made.Notice)
+		}
 		if made.Link != "" {
 			fmt.Fprintf(c.ErrOrStderr(), "To log in on the page, for example on a phone, type it there, or open this link:\n%s\n", made.Link)
 		}

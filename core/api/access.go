@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"signalbox/core/auth"
@@ -40,8 +41,15 @@ const (
 // Access authenticates and authorizes requests. A caller proves its identity with a bearer token, a browser's session
 // cookie, or an agent's client certificate.
 type Access struct {
-	// Open lets direct requests (see isDirect) in without credentials, as auth.Local.
+	// Open lets direct requests (see isDirect) in without credentials, as auth.Local, until HadLogin is true.
 	Open bool
+	// HadLogin reports whether the cluster has had a login. It may be nil.
+	HadLogin func() bool
+	// Current returns nil once the node has caught up with the log, so that HadLogin and Passes are complete. It may be
+	// nil.
+	Current func() error
+	// DataDir is the absolute path of the directory with this node's admin.key. It may be empty.
+	DataDir string
 	// Key is the hash of the token in this node's admin.key, or zero if there is none.
 	Key [32]byte
 	// Passes returns the replicated credentials: tokens, browser sessions, invitations and revocations of agents.
@@ -57,10 +65,13 @@ type Access struct {
 	// Secure reports whether a request came over TLS.
 	Secure func(*http.Request) bool
 
+	caughtUp atomic.Bool // Current has returned nil
+
 	mu          sync.Mutex           // guards the fields below
 	wrongTokens map[netip.Prefix]int // invalid tokens per source network in the current window
 	windowStart time.Time            // when the current window began
 	counts      AccessCounts
+	link        adminLink
 }
 
 // AccessCounts counts refused requests by reason.
@@ -92,26 +103,20 @@ func (e *statusError) Error() string           { return e.reason }
 func (e *statusError) ErrorCode() errcode.Code { return errcode.Invalid }
 
 // Caller authenticates a request. A request without credentials yields the zero Caller and no error, because some
-// routes are public.
+// routes are public. If the answer depends on log entries that the node has yet to apply, the error is
+// errcode.Unavailable.
 func (a *Access) Caller(r *http.Request) (auth.Caller, error) {
-	if token, ok := bearer(r); ok {
-		if p := a.find(token, fsm.PassToken); p != nil {
-			return auth.Caller{Name: p.Name, Role: p.Role}, nil
-		}
-		// An open node needs no token, so it ignores one that is meant for another cluster.
-		if a.Open && isDirect(r) {
-			return auth.Local, nil
-		}
-		return auth.Caller{}, a.refuseToken(r)
-	}
+	// Ask this first. The node may catch up between a failed lookup and the question.
+	starting := a.awaitLogins()
 
-	if c, err := r.Cookie(a.cookie(r)); err == nil {
-		if p := a.find(c.Value, fsm.PassLogin); p != nil {
+	secret, kind := a.credential(r)
+	if kind != 0 {
+		if p := a.find(secret, kind); p != nil {
 			return auth.Caller{Name: p.Name, Role: p.Role}, nil
 		}
 	}
 
-	if name, since := a.agent(r); name != "" {
+	if name, since := a.agent(r); name != "" && kind != fsm.PassToken {
 		if a.isRevoked(name, since) {
 			return auth.Caller{}, &statusError{http.StatusForbidden,
 				fmt.Sprintf("this certificate of the agent %q was revoked: `signalbox agents invite` gives it another one", name)}
@@ -119,10 +124,28 @@ func (a *Access) Caller(r *http.Request) (auth.Caller, error) {
 		return auth.Caller{Name: name, Role: auth.Agent}, nil
 	}
 
-	if a.Open && isDirect(r) {
+	open := a.admitsWithoutLogin(r)
+	switch {
+	case starting != nil && (open || kind != 0):
+		return auth.Caller{}, starting
+	case open: // the request needs no token, so one that is meant for another cluster is ignored
 		return auth.Local, nil
+	case kind == fsm.PassToken:
+		return auth.Caller{}, a.refuseToken(r)
 	}
 	return auth.Caller{}, nil
+}
+
+// credential returns the bearer token of a request or else its session cookie, with the kind of pass that it has to
+// match. The kind is 0 if there is neither.
+func (a *Access) credential(r *http.Request) (secret string, kind fsm.PassKind) {
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		return strings.TrimSpace(token), fsm.PassToken
+	}
+	if c, err := r.Cookie(a.cookie(r)); err == nil {
+		return c.Value, fsm.PassLogin
+	}
+	return "", 0
 }
 
 func (a *Access) agent(r *http.Request) (string, time.Time) {
@@ -140,28 +163,16 @@ func (a *Access) isRevoked(agent string, since time.Time) bool {
 	})
 }
 
-// bearer returns the token of a request.
-func bearer(r *http.Request) (string, bool) {
-	kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	return strings.TrimSpace(token), strings.EqualFold(kind, "Bearer")
-}
-
-// find returns the unexpired pass of the given kind that has this secret, or nil. For the token of admin.key it returns
-// a pass without a Kind.
+// find returns the unexpired pass of the given kind that has this secret, or nil.
 func (a *Access) find(secret string, kind fsm.PassKind) *fsm.Pass {
 	if len(secret) > maxTokenBytes {
 		return nil
 	}
 
-	hash := sha256.Sum256([]byte(secret))
-	if kind == fsm.PassToken && a.Key != [32]byte{} && subtle.ConstantTimeCompare(hash[:], a.Key[:]) == 1 {
-		return &fsm.Pass{Name: keyFile, Role: auth.Admin}
-	}
-
-	if found := a.match(a.Passes(), hash, kind); found != nil {
+	if found := a.match(a.Passes(), sha256.Sum256([]byte(secret)), kind); found != nil {
 		return found
 	}
-	return a.findDeclared(secret, kind)
+	return a.findLocal(secret, kind)
 }
 
 // match returns the unexpired pass with this hash and kind, or nil. It compares every hash in constant time and does
@@ -216,18 +227,6 @@ func sourceNetwork(r *http.Request) netip.Prefix {
 	return p
 }
 
-// isDirect reports whether a request appears to come from a program on this machine and not through a proxy: it has no
-// forwarding header, and its Host is a loopback name or address. It does not look at the remote address.
-func isDirect(r *http.Request) bool {
-	for _, h := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-Ip", "Via"} {
-		if r.Header.Get(h) != "" {
-			return false
-		}
-	}
-	name := hostName(r.Host)
-	return name == "" || name == "localhost" || strings.HasSuffix(name, ".localhost") || net.ParseIP(name).IsLoopback()
-}
-
 // guard authorizes each request for a route, and puts the caller into the request's context. It repeats the check
 // during an upload and during a long response.
 func (s *Server) guard(rt *route, next http.Handler) http.Handler {
@@ -247,6 +246,7 @@ func (s *Server) guard(rt *route, next http.Handler) http.Handler {
 
 		by, err := s.Access.authorize(r, rt.needs())
 		if err != nil {
+			s.Access.nameDataDir(w, r)
 			fail(w, err)
 			return
 		}
@@ -291,14 +291,16 @@ func (b *checkedBody) Read(p []byte) (int, error) {
 
 // authorize authenticates a request, and fails unless the caller has the needed role.
 func (a *Access) authorize(r *http.Request, needed auth.Role) (auth.Caller, error) {
+	// Without TLS an agent has no credentials, whether or not people have logins.
+	if needed == auth.Agent && a.Plain && isDirect(r) && sourceNetwork(r).Addr().IsLoopback() {
+		if _, kind := a.credential(r); kind == 0 {
+			return auth.Local, nil
+		}
+	}
+
 	by, err := a.Caller(r)
 	if err != nil {
 		return by, err
-	}
-
-	isAgentWithoutTLS := needed == auth.Agent && a.Plain && by.Name == ""
-	if isAgentWithoutTLS && isDirect(r) && sourceNetwork(r).Addr().IsLoopback() {
-		return auth.Local, nil
 	}
 	return by, a.requireRole(by, needed)
 }

@@ -47,27 +47,34 @@ func (a *Access) declared() []fsm.Pass {
 	return a.Declared()
 }
 
-// allPasses returns the replicated passes and the declared tokens.
-func (a *Access) allPasses() []fsm.Pass { return slices.Concat(a.Passes(), a.declared()) }
+// keyPass returns the token in admin.key.
+func (a *Access) keyPass() fsm.Pass {
+	return fsm.Pass{Kind: fsm.PassToken, Name: keyFile, Role: auth.Admin, Hash: a.Key}
+}
 
-// isDeclared reports whether a token comes from the configuration. The state machine sets Since on every token that it
-// stores.
-func isDeclared(token *fsm.Pass) bool { return token.Since == 0 }
+// localTokens returns the tokens that only this node knows: the declared ones, and that in admin.key.
+func (a *Access) localTokens() []fsm.Pass { return append(slices.Clip(a.declared()), a.keyPass()) }
 
-// sessionHash returns the hash under which a session's cookie is stored. Nothing revokes the sessions of a declared
+// allPasses returns the replicated passes and the local tokens.
+func (a *Access) allPasses() []fsm.Pass { return slices.Concat(a.Passes(), a.localTokens()) }
+
+// isLocal reports whether a token is one of localTokens. The state machine sets Since on every token that it stores.
+func isLocal(token *fsm.Pass) bool { return token.Since == 0 }
+
+// sessionHash returns the hash under which a session's cookie is stored. Nothing revokes the sessions of a local
 // token, so their hash depends on the token's secret, name and role, and stops matching when one of these changes.
 func sessionHash(token *fsm.Pass, cookie string) [32]byte {
 	hash := sha256.Sum256([]byte(cookie))
-	if isDeclared(token) {
+	if isLocal(token) {
 		mask := sha256.Sum256(fmt.Appendf(nil, "%x %s %s", token.Hash, token.Role, token.Name))
 		subtle.XORBytes(hash[:], hash[:], mask[:])
 	}
 	return hash
 }
 
-// findDeclared is find for the declared tokens and their sessions.
-func (a *Access) findDeclared(secret string, kind fsm.PassKind) *fsm.Pass {
-	tokens := a.declared()
+// findLocal is find for the local tokens and their sessions.
+func (a *Access) findLocal(secret string, kind fsm.PassKind) *fsm.Pass {
+	tokens := a.localTokens()
 	if kind != fsm.PassLogin {
 		return a.match(tokens, sha256.Sum256([]byte(secret)), kind)
 	}

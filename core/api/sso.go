@@ -122,7 +122,7 @@ func (s *Server) finishSSO(w http.ResponseWriter, r *http.Request) (any, error) 
 	if label != "" {
 		detail += " as " + label
 	}
-	if err := s.commitPass(r.WithContext(auth.With(r.Context(), user)), "login", identity, detail, pass); err != nil {
+	if err := s.commitPass(r.WithContext(auth.With(r.Context(), user)), fsm.ActionLogIn, identity, detail, pass); err != nil {
 		return nil, err
 	}
 

@@ -34,10 +34,11 @@ type Token struct {
 	Ends   string    `json:"ends,omitempty"` // empty if it never expires
 	Logins int       `json:"logins,omitempty"`
 	Secret string    `json:"token,omitempty"`
-	Link   string    `json:"link,omitempty"` // a login link, with the secret in the fragment, which browsers do not send
+	Link   string    `json:"link,omitempty"` // a login link with the secret
 
 	Declared bool   `json:"declared,omitempty"` // in the configuration of the node that answers
 	Warning  string `json:"warning,omitempty"`
+	Notice   string `json:"notice,omitempty"` // what the token's creation changes for other clients
 }
 
 // TokenRequest is the body of POST /v1/tokens, and of POST /v1/tokens/revoke with the name alone.
@@ -79,9 +80,6 @@ func checkName(name string, longest int) error {
 	return nil
 }
 
-const openNodeWarning = "this node lets local clients in without a token and shows them everything, " +
-	"as it does to PostgreSQL clients even with this token. To enforce the scope, see docs/security.md#one-node-with-tls"
-
 func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error) {
 	var req TokenRequest
 	if err := decode(w, r, &req, `the body must be {"name": "ann", "role": "read", "days": 90}`); err != nil {
@@ -91,9 +89,6 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 	warning, err := s.checkRole(req.Role)
 	if err != nil {
 		return nil, err
-	}
-	if _, _, scoped := req.Role.Scope(); scoped && s.Access.Open {
-		warning = strings.TrimPrefix(warning+"; "+openNodeWarning, "; ")
 	}
 
 	if req.Days < 0 || req.Days > 36500 {
@@ -118,9 +113,12 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 
 	made := Token{Name: p.Name, Role: p.Role, Ends: Timestamp(p.Ends), Secret: secret, Warning: warning}
 	if s.PageURL != "" {
-		made.Link = s.PageURL + "/login.html#" + secret
+		made.Link = loginLink(s.PageURL, secret)
 	}
-	return made, s.commitPass(r, "token create", p.Name, string(p.Role), fsm.PassItem(p))
+	if s.Access.Open && !s.Access.hadLogin() {
+		made.Notice = firstTokenNotice
+	}
+	return made, s.commitPass(r, fsm.ActionCreateToken, p.Name, string(p.Role), fsm.PassItem(p))
 }
 
 // commitPass commits an item that adds or revokes a pass (a token, a session, an invitation or the revocation of an
@@ -149,7 +147,7 @@ func (s *Server) revokeToken(w http.ResponseWriter, r *http.Request) (any, error
 	for _, name := range s.Access.namesToRevoke(req.Name) {
 		revoke := fsm.RevokeItem(fsm.Pass{Kind: fsm.PassToken, Name: name})
 		identity, _ := s.SSO.Split(name)
-		if err := s.commitPass(r, "token revoke", identity, "", revoke); err != nil {
+		if err := s.commitPass(r, fsm.ActionRevokeToken, identity, "", revoke); err != nil {
 			return nil, err
 		}
 	}
@@ -204,11 +202,15 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, errcode.Errorf(errcode.Invalid, `the body must be {"token": "…"}`)
 	}
 
-	p := s.Access.find(strings.TrimSpace(req.Token), fsm.PassToken)
-	if p == nil {
+	token := strings.TrimSpace(req.Token)
+	key := s.Access.keyPass()
+	p := s.Access.find(token, fsm.PassToken)
+	switch {
+	case s.Access.redeemAdminLink(token):
+		p = &key
+	case p == nil:
 		return nil, s.Access.refuseToken(r)
-	}
-	if p.Kind != fsm.PassToken { // only the pass for admin.key has another kind
+	case *p == key:
 		return nil, &statusError{http.StatusForbidden,
 			"admin.key cannot log in to the web UI: create a token with `signalbox token create NAME --data-dir DATA_DIR`"}
 	}

@@ -88,6 +88,9 @@ func (m *Machine) applyPass(d []byte, kind ItemKind) error {
 		if kind == ItemPass && p.Kind == PassRevoked {
 			s.tracker.Revoke(s.now(), p.Name)
 		}
+		if p.provesLogin() {
+			m.hadLogin.Store(true)
+		}
 		s.passes = all
 		m.passes.Store(&all)
 	}

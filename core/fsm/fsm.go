@@ -95,11 +95,12 @@ type Machine struct {
 	mismatch Mismatch
 	cleared  map[string]uint64 // by agent, see Status.Cleared
 
-	// These fields mirror parts of the state, so that Clock, Level, Passes and Desired need no lock.
-	clock   atomic.Int64
-	level   atomic.Int64
-	passes  atomic.Pointer[[]Pass]
-	desired atomic.Pointer[fleet.Desired]
+	// These fields mirror parts of the state, so that Clock, Level, Passes, HadLogin and Desired need no lock.
+	clock    atomic.Int64
+	level    atomic.Int64
+	passes   atomic.Pointer[[]Pass]
+	hadLogin atomic.Bool
+	desired  atomic.Pointer[fleet.Desired]
 
 	// These fields are scratch space for the current entry, and are reused for the next one.
 	items    []Item

@@ -148,6 +148,9 @@ func (m *Machine) Restore(r io.Reader) error {
 
 	m.retain()
 	m.captureDesired()
+	if st.hadLogin() {
+		m.hadLogin.Store(true)
+	}
 	m.passes.Store(&st.passes)
 	m.level.Store(int64(st.level))
 	clear(m.recent[:])

@@ -36,6 +36,7 @@ const (
 	stateLimitExceeded         = "54000"
 	stateFixedSetting          = "55P02"
 	stateQueryCanceled         = "57014"
+	stateCannotConnectNow      = "57P03"
 	stateInternalError         = "XX000"
 )
 

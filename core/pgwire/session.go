@@ -14,6 +14,7 @@ import (
 	"signalbox/core/auth"
 	"signalbox/engine"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 )
 
 // The transaction states that ReadyForQuery reports. No statement changes data, so a transaction affects only settings,
@@ -62,21 +63,19 @@ func (x *session) authenticate(m *pgproto3.StartupMessage) error {
 
 	user := m.Parameters["user"]
 	by, err := x.server.opts.Enter(x.conn.RemoteAddr(), "")
+	if err != nil && errcode.Of(err) != errcode.Unavailable {
+		if x.token, err = x.askPassword(); err != nil {
+			return err
+		}
+		by, err = x.server.opts.Enter(x.conn.RemoteAddr(), x.token)
+	}
+
+	if err != nil && errcode.Of(err) == errcode.Unavailable {
+		return refusal(stateCannotConnectNow, "%v", err)
+	}
 	if err != nil {
-		x.out.Send(&pgproto3.AuthenticationCleartextPassword{})
-		if x.out.Flush() != nil || x.out.SetAuthType(pgproto3.AuthTypeCleartextPassword) != nil {
-			return errGone
-		}
-		answer, err := x.out.Receive()
-		p, ok := answer.(*pgproto3.PasswordMessage)
-		if err != nil || !ok {
-			return errGone
-		}
-		x.token = strings.TrimSpace(p.Password)
-		if by, err = x.server.opts.Enter(x.conn.RemoteAddr(), x.token); err != nil || x.token == "" {
-			return refusal(stateInvalidPassword, "the password of %q must be a token that is in force (%s). "+
-				"`signalbox token create NAME` makes one", user, cmp.Or(err, errors.New("it was empty")))
-		}
+		return refusal(stateInvalidPassword, "the password of %q must be a token that is in force (%s). "+
+			"`signalbox token create NAME` makes one", user, err)
 	}
 
 	x.caller = by
@@ -90,6 +89,21 @@ func (x *session) authenticate(m *pgproto3.StartupMessage) error {
 
 	x.out.Send(&pgproto3.AuthenticationOk{})
 	return nil
+}
+
+// askPassword asks the client for its password.
+func (x *session) askPassword() (string, error) {
+	x.out.Send(&pgproto3.AuthenticationCleartextPassword{})
+	if x.out.Flush() != nil || x.out.SetAuthType(pgproto3.AuthTypeCleartextPassword) != nil {
+		return "", errGone
+	}
+
+	answer, err := x.out.Receive()
+	p, ok := answer.(*pgproto3.PasswordMessage)
+	if err != nil || !ok {
+		return "", errGone
+	}
+	return strings.TrimSpace(p.Password), nil
 }
 
 // run handles messages until the client disconnects.

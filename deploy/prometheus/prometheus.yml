@@ -6,7 +6,7 @@ rule_files: [rules.yml]
 
 scrape_configs:
   - job_name: signalbox-core
-    # With certificates or from another machine: signalbox token create prometheus --role read
+    # With certificates, from another machine, or once the cluster has a login: signalbox token create prometheus --role read
     # scheme: https
     # tls_config: {ca_file: ca.pem}
     # authorization: {credentials_file: signalbox.token}

@@ -260,9 +260,8 @@ func (s *story) ask(ctx context.Context, x step) (any, error) {
 	}
 	if x.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+x.Token)
-		r.Header.Set("X-Forwarded-For", "127.0.0.1") // as through a proxy: else this machine needs no token
 	}
-	a, err := http.DefaultClient.Do(r)
+	a, err := sendAsLocalAdmin(r)
 	if err != nil {
 		return nil, err
 	}
