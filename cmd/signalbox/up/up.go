@@ -131,9 +131,17 @@ func (r *run) serve(ctx context.Context, cfg corecmd.Config) error {
 	case <-r.node.Started():
 	}
 
-	r.greet(cfg)
+	data := cfg.Core.DataDir
+	if !filepath.IsAbs(data) {
+		data = filepath.Join(r.Folder, data)
+	}
+	r.greet(data)
+
 	ctx, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
+	if r.node.IsOpen() {
+		wg.Go(func() { r.announceLogin(ctx, data) })
+	}
 	wg.Go(func() { r.followFiles(ctx) })
 	wg.Go(func() { r.runAgent(ctx) })
 	wg.Go(func() { r.followAlerts(ctx) })
@@ -158,14 +166,10 @@ func (r *run) serve(ctx context.Context, cfg corecmd.Config) error {
 }
 
 // greet prints where the web UI and the data are, and how to log in.
-func (r *run) greet(cfg corecmd.Config) {
-	data := cfg.Core.DataDir
+func (r *run) greet(data string) {
 	login := ""
-	if !filepath.IsAbs(data) {
-		data = filepath.Join(r.Folder, data)
-	}
 	if !r.node.IsOpen() {
-		login = fmt.Sprintf("  login  with a token: %s token create NAME --role read --data-dir %s\n", r.Program, data)
+		login = r.tokenHint(data)
 	}
 
 	fmt.Fprintf(r.Out, "Signalbox is running the project in %s\n\n  page   %s\n%s  data   %s\n  stop   ctrl-C; "+
