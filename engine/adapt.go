@@ -12,6 +12,7 @@ import (
 	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
+	"signalbox/internal/lists"
 )
 
 // RejectedStream is the reserved stream on which agents report readings they had to refuse.
@@ -316,7 +317,7 @@ func (e *Engine) correctClocks(r *relation, in *StreamBatch, rows *column.Batch,
 
 	// The newest row gets the time of receipt, and each earlier timestamp gets one microsecond less. Different times
 	// thus stay different and in order, which DEDUP BY needs.
-	slices.SortStableFunc(ahead, func(a, b int) int { return cmp.Compare(t.I64[b], t.I64[a]) })
+	lists.SortStable(ahead, func(a, b int) int { return cmp.Compare(t.I64[b], t.I64[a]) })
 	for k, last := 0, int64(math.MaxInt64); k < len(ahead); k++ {
 		was := t.I64[ahead[k]]
 		if k > 0 && was != last {

@@ -18,6 +18,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream/results"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // A snapshot consists of the following parts. All integers are little-endian or varints.
@@ -353,7 +354,7 @@ func (e *Engine) saveOrLoad(f *codec.Fields) {
 	for name, rows := range c.Rejected { // unordered: sorted below
 		reasons = append(reasons, reason{name, rows})
 	}
-	slices.SortFunc(reasons, func(a, b reason) int { return strings.Compare(a.name, b.name) })
+	lists.Sort(reasons, func(a, b reason) int { return strings.Compare(a.name, b.name) })
 	codec.List(f, &reasons, func(x *reason) {
 		f.Pass(&x.name, &x.rows)
 		if f.R != nil {

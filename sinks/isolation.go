@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"signalbox/internal/lists"
 )
 
 // Alerts stands for alert transitions where a table name is expected. It is the Table.Name of their batches.
@@ -49,7 +51,7 @@ type TableCursors interface {
 // ByTable groups batches by table, alerts first. Each group keeps its order.
 func ByTable(batches []Batch) (groups [][]Batch) {
 	sorted := slices.Clone(batches)
-	slices.SortStableFunc(sorted, func(a, b Batch) int { return cmp.Compare(a.Table.Name, b.Table.Name) })
+	lists.SortStable(sorted, func(a, b Batch) int { return cmp.Compare(a.Table.Name, b.Table.Name) })
 
 	from := 0
 	for i := range sorted {

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"signalbox/internal/lists"
 	"signalbox/internal/quantity"
 )
 
@@ -63,7 +63,7 @@ func render(k key) string {
 		return "[" + strings.Join(parts, ", ") + "]"
 	case v.Kind() == reflect.Map:
 		names := v.MapKeys()
-		slices.SortFunc(names, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
+		lists.Sort(names, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
 		parts := make([]string, len(names))
 		for i, name := range names {
 			parts[i] = fmt.Sprintf("%s: %q", name, fmt.Sprint(v.MapIndex(name)))

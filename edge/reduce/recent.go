@@ -14,6 +14,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
+	"signalbox/internal/lists"
 )
 
 // Repeats are recognized within a series, which is the samples of one device that have the same columns. That way a
@@ -154,9 +155,11 @@ func (s *series) compare(fingerprint uint64) (n novelty) {
 
 // byAge returns the keys of some series, the oldest first.
 func byAge[T any, A cmp.Ordered](all map[uint64]T, age func(T) A) []uint64 {
-	return slices.SortedFunc(maps.Keys(all), func(a, b uint64) int {
+	keys := slices.Collect(maps.Keys(all))
+	lists.Sort(keys, func(a, b uint64) int {
 		return cmp.Or(cmp.Compare(age(all[a]), age(all[b])), cmp.Compare(a, b))
 	})
+	return keys
 }
 
 // makeRoom deletes the oldest quarter of a map that has reached maxSeries entries.

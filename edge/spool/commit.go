@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"signalbox/edge/wire"
+	"signalbox/internal/lists"
 )
 
 // diskFullRetry is how long the committer waits before it tries a full disk again.
@@ -217,7 +218,7 @@ func (s *Spool) removeSegments(free []*segment) {
 		}
 	}
 
-	slices.SortFunc(s.kept, func(a, b kept) int { return strings.Compare(a.name, b.name) })
+	lists.Sort(s.kept, func(a, b kept) int { return strings.Compare(a.name, b.name) })
 	s.segments = slices.DeleteFunc(slices.Clone(s.segments), func(seg *segment) bool { return slices.Contains(free, seg) })
 	s.consumed = s.consumed.Forget(s.segments[0].first)
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"signalbox/edge/wire"
+	"signalbox/internal/lists"
 )
 
 // These decide when a device's clock counts as wrong. Durations are in ns.
@@ -175,7 +176,7 @@ func (d *Devices) Clocks() wire.Clocks {
 			out = append(out, wire.Clock{Device: who, Ahead: x.proven})
 		}
 	}
-	slices.SortFunc(out, func(a, b wire.Clock) int { return strings.Compare(a.Device, b.Device) })
+	lists.Sort(out, func(a, b wire.Clock) int { return strings.Compare(a.Device, b.Device) })
 	return out[:min(len(out), wire.MaxClocks)]
 }
 

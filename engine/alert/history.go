@@ -2,9 +2,9 @@ package alert
 
 import (
 	"cmp"
-	"slices"
 
 	"signalbox/engine/column"
+	"signalbox/internal/lists"
 )
 
 // HistoryQuery asks a database for stored transitions in time order. The database must apply AsOf and Episodes, and may
@@ -120,7 +120,7 @@ func (c *ReadView) OpenEpisodes(now int64) *column.Batch {
 		})
 	}
 
-	slices.SortStableFunc(list, func(a, b Transition) int { return cmp.Compare(a.Incident.Start, b.Incident.Start) })
+	lists.SortStable(list, func(a, b Transition) int { return cmp.Compare(a.Incident.Start, b.Incident.Start) })
 	rows := column.NewBatch(EpisodeSchema(), len(list))
 	for i := range list {
 		list[i].AppendEpisode(rows)

@@ -2,11 +2,11 @@ package alert
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"signalbox/engine/alert/alertstate"
 	"signalbox/engine/column"
+	"signalbox/internal/lists"
 )
 
 // Active describes an alert that is pending, firing or without data. In the result of Resolved, it describes an alert
@@ -40,7 +40,7 @@ func (c *ReadView) Active() []Active {
 // Resolved lists at most n alerts whose last transition ended them, the latest first.
 func (c *ReadView) Resolved(n int) []Active {
 	out := c.list(func(emitted alertstate.State) bool { return emitted == resolved })
-	slices.SortStableFunc(out, func(a, b Active) int { return cmp.Compare(b.Since, a.Since) })
+	lists.SortStable(out, func(a, b Active) int { return cmp.Compare(b.Since, a.Since) })
 	return out[:min(n, len(out))]
 }
 
@@ -76,7 +76,7 @@ func (c *ReadView) list(wanted func(emitted alertstate.State) bool) []Active {
 			a.Acked, a.Silenced = x.text.ack, c.silences.Of(a.ID, a.Group, a.Rule, a.Labels)
 			out = append(out, a)
 		})
-		slices.SortFunc(out[from:], func(a, b Active) int { return strings.Compare(a.ID, b.ID) })
+		lists.Sort(out[from:], func(a, b Active) int { return strings.Compare(a.ID, b.ID) })
 	}
 	return out
 }

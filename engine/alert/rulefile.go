@@ -232,7 +232,7 @@ func labelText(list []Label) string {
 }
 
 func sortLabels(list []Label) {
-	slices.SortFunc(list, func(a, b Label) int { return strings.Compare(a.Name, b.Name) })
+	lists.Sort(list, func(a, b Label) int { return strings.Compare(a.Name, b.Name) })
 }
 
 func labelsOf(texts map[string]string) (out []Label) {

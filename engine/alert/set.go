@@ -216,7 +216,7 @@ func (s *Set) AdvanceRule(rule int, clock int64) []Transition {
 // takeSorted is takeTransitions in order of event time, rule and ID.
 func (s *Set) takeSorted() []Transition {
 	out := s.takeTransitions()
-	slices.SortStableFunc(out, func(a, b Transition) int {
+	lists.SortStable(out, func(a, b Transition) int {
 		if d := cmp.Compare(a.At, b.At); d != 0 {
 			return d
 		}

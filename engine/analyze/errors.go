@@ -125,7 +125,7 @@ func nearest(name string, candidates []string, limit int) []string {
 		out = append(out, c)
 	}
 
-	slices.SortStableFunc(out, func(a, b string) int { return distance[a] - distance[b] })
+	lists.SortStable(out, func(a, b string) int { return distance[a] - distance[b] })
 	return out[:min(len(out), limit)]
 }
 

@@ -12,6 +12,7 @@ import (
 	"signalbox/engine/sql"
 	"signalbox/internal/civil"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // EventTime is the column of a streaming table that follows the event time of its readings, and by which rows age.
@@ -84,7 +85,7 @@ func (r *Relation) timeCandidates(stable bool) (order []int) {
 	if stable {
 		expressions := plan.Expressions(r.Query.Root, nil)
 		added := func(i int) uint64 { return r.Edits.added(r.Schema.Fields[i].Name) }
-		slices.SortStableFunc(order, func(i, j int) int {
+		lists.SortStable(order, func(i, j int) int {
 			return cmp.Or(cmp.Compare(added(i), added(j)), cmp.Compare(expressions[i], expressions[j]))
 		})
 	}

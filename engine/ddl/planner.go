@@ -14,6 +14,7 @@ import (
 	"signalbox/engine/sql"
 	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // State describes the running engine, as far as the planner needs to know it.
@@ -125,7 +126,7 @@ func (s *State) Plan(c Change) (*Plan, error) {
 	p.checkFunctions()
 
 	if len(p.mistakes) > 0 {
-		slices.SortStableFunc(p.mistakes, byPlace)
+		lists.SortStable(p.mistakes, byPlace)
 		return nil, errors.Join(p.mistakes...)
 	}
 
@@ -658,5 +659,5 @@ func (p *planner) planDocuments() {
 		p.next.Documents = append(p.next.Documents, d)
 	}
 
-	slices.SortFunc(p.next.Documents, compareDocuments)
+	lists.Sort(p.next.Documents, compareDocuments)
 }

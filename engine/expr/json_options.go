@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
+	"signalbox/internal/lists"
 )
 
 // jsonOptions holds the options of from_json and to_json that affect the result.
@@ -76,7 +77,7 @@ func (o *jsonOptions) order(fields []column.Field) []int {
 		out[i] = i
 	}
 	if o.sorted {
-		slices.SortStableFunc(out, func(a, b int) int { return strings.Compare(fields[a].Name, fields[b].Name) })
+		lists.SortStable(out, func(a, b int) int { return strings.Compare(fields[a].Name, fields[b].Name) })
 	}
 	return out
 }

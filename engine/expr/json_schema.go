@@ -50,7 +50,7 @@ func (n *jsonNode) typeOf() column.Type {
 		for i, k := range n.keys {
 			t.Fields = append(t.Fields, column.Field{Name: k, Type: n.vals[i].typeOf()})
 		}
-		slices.SortStableFunc(t.Fields, func(a, b column.Field) int { return strings.Compare(a.Name, b.Name) })
+		lists.SortStable(t.Fields, func(a, b column.Field) int { return strings.Compare(a.Name, b.Name) })
 		return t
 	}
 	return column.Type{}
@@ -70,7 +70,7 @@ func jsonCommon(a, b column.Type) column.Type {
 			}
 			out.Fields[i].Type = jsonCommon(out.Fields[i].Type, f.Type)
 		}
-		slices.SortStableFunc(out.Fields, func(x, y column.Field) int { return strings.Compare(x.Name, y.Name) })
+		lists.SortStable(out.Fields, func(x, y column.Field) int { return strings.Compare(x.Name, y.Name) })
 		return out
 	case a.Kind == column.Array && b.Kind == column.Array:
 		return column.ArrayOf(jsonCommon(*a.Elem, *b.Elem))

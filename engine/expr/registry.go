@@ -2,12 +2,12 @@ package expr
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
 	"signalbox/engine/column"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // FuncInfo describes a function for the documentation.
@@ -177,7 +177,7 @@ func Functions() []FuncInfo {
 		}
 	}
 
-	slices.SortFunc(out, func(a, b FuncInfo) int { return strings.Compare(a.Name, b.Name) })
+	lists.Sort(out, func(a, b FuncInfo) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
+	"signalbox/internal/lists"
 )
 
 // A span is the time between two consecutive readings of a device. Time-weighted aggregates add up a quantity over
@@ -62,7 +63,7 @@ type spanner struct {
 func NewSpans(time Expr, spans []Span, steps []Step, whole bool) Expr {
 	steps = slices.Clone(steps)
 	// Steps that need a search come last, because the other steps limit the range that they search.
-	slices.SortStableFunc(steps, func(a, b Step) int {
+	lists.SortStable(steps, func(a, b Step) int {
 		switch {
 		case a.searched == b.searched:
 			return strings.Compare(a.text, b.text)

@@ -12,6 +12,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // The fleet's watermark closes a window without waiting for an agent that lags. An append-mode table then emits
@@ -299,7 +300,7 @@ func (r *Runner) heldFields(f *codec.Fields) {
 			list = append(list, stored{table, entity, rows})
 		}
 	}
-	slices.SortFunc(list, func(a, b stored) int {
+	lists.Sort(list, func(a, b stored) int {
 		return cmp.Or(cmp.Compare(a.table, b.table), cmp.Compare(a.entity, b.entity))
 	})
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column/codec"
+	"signalbox/internal/lists"
 )
 
 // Agents tracks how far each agent of a stream has come. An agent's frontier is the event time up to which it has sent
@@ -256,7 +257,7 @@ func (a *Agents) sorted(wanted func(position) bool) (list []agentProgress) {
 			list = append(list, *x)
 		}
 	}
-	slices.SortFunc(list, func(x, y agentProgress) int { return strings.Compare(x.name, y.name) })
+	lists.Sort(list, func(x, y agentProgress) int { return strings.Compare(x.name, y.name) })
 	return list
 }
 

@@ -76,7 +76,7 @@ func (p *Pipeline) Graft(source *Pipeline, from, to int64, only []*lineage.Devic
 			spans = append(spans, pn.span)
 		}
 	}
-	slices.SortFunc(spans, func(a, b window.Span) int { return compareSpan(&pane{span: a}, b) })
+	lists.Sort(spans, func(a, b window.Span) int { return compareSpan(&pane{span: a}, b) })
 
 	theirs := src.groupsOf(only)
 	ours := dst.adoptKeys(src, theirs)

@@ -9,6 +9,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/internal/deadline"
+	"signalbox/internal/lists"
 )
 
 // rowStore holds whole rows for an operator: one side of a stream join, the rows that wait for OVER, and others. Each
@@ -78,7 +79,7 @@ func newRowStore(s *column.Schema, read func(column int) bool) *rowStore {
 			r.kept = append(r.kept, i)
 		}
 	}
-	slices.SortStableFunc(r.kept, func(a, b int) int { return strings.Compare(s.Fields[a].Name, s.Fields[b].Name) })
+	lists.SortStable(r.kept, func(a, b int) int { return strings.Compare(s.Fields[a].Name, s.Fields[b].Name) })
 	return r
 }
 

@@ -24,6 +24,7 @@ import (
 
 	"signalbox/internal/atomicfile"
 	"signalbox/internal/disk"
+	"signalbox/internal/lists"
 )
 
 // These name the tls folder of a data directory, and the files that the commands write there. A certificate shares one
@@ -93,7 +94,7 @@ func ReadAuthority(certFile, keyFile string) (*Authority, error) {
 	}
 
 	all := Parse(text)
-	slices.SortStableFunc(all, func(a, b *x509.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
+	lists.SortStable(all, func(a, b *x509.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
 	err = errors.New("it has no CA certificate")
 	for _, cert := range slices.DeleteFunc(all, func(c *x509.Certificate) bool { return !c.IsCA }) {
 		var pair tls.Certificate

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"signalbox/internal/condition"
+	"signalbox/internal/lists"
 	"signalbox/internal/wording"
 )
 
@@ -62,12 +62,12 @@ func (w *Watch) Conditions(now int64) (list []condition.Condition) {
 	for f, devices := range found {
 		list = append(list, f.condition(devices))
 	}
-	slices.SortFunc(list, func(a, b condition.Condition) int { return cmp.Compare(a.Key(), b.Key()) })
+	lists.Sort(list, func(a, b condition.Condition) int { return cmp.Compare(a.Key(), b.Key()) })
 	return list
 }
 
 func (f finding) condition(devices []affected) condition.Condition {
-	slices.SortFunc(devices, func(a, b affected) int { return NewestFirst(a.Device, b.Device) })
+	lists.Sort(devices, func(a, b affected) int { return NewestFirst(a.Device, b.Device) })
 	in := &condition.Input{Stream: f.stream, Column: f.column, Example: devices[0].detail, NeverUsable: f.neverUsable}
 	for _, d := range devices[:min(len(devices), maxListed)] {
 		in.Devices = append(in.Devices, d.Device)

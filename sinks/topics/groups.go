@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"signalbox/engine/ddl"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 )
 
@@ -34,7 +35,7 @@ func (s *Tracker) ByDestination(batches []sinks.Batch) (groups [][]sinks.Batch) 
 			if shares {
 				next.batches = append(next.batches, other.batches...)
 				next.templates = append(next.templates, other.templates...)
-				slices.SortStableFunc(next.batches, func(a, b sinks.Batch) int { return cmp.Compare(a.Index, b.Index) })
+				lists.SortStable(next.batches, func(a, b sinks.Batch) int { return cmp.Compare(a.Index, b.Index) })
 			}
 			return shares
 		})

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 	"signalbox/sinks/commands"
 	"signalbox/sinks/row"
@@ -124,7 +125,7 @@ func inLogOrder(batches []sinks.Batch, byTable map[string]*tableTopics) (rows []
 	}
 
 	if len(byTable) > 1 {
-		slices.SortStableFunc(rows, func(a, b candidate) int {
+		lists.SortStable(rows, func(a, b candidate) int {
 			return cmp.Or(cmp.Compare(a.batch.Index, b.batch.Index), cmp.Compare(a.reached, b.reached))
 		})
 	}

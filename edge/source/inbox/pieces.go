@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"signalbox/edge/source"
+	"signalbox/internal/lists"
 )
 
 // maxKnown is the number of stored pieces that are remembered, in case a client has missed the response. It covers a
@@ -52,7 +53,7 @@ func (w *pieceIndex) restore(positions map[string]string) {
 		}
 	}
 
-	slices.SortFunc(all, func(a, b one) int { return cmp.Compare(a.number, b.number) })
+	lists.Sort(all, func(a, b one) int { return cmp.Compare(a.number, b.number) })
 	for _, x := range all {
 		w.stored[x.hash] = true
 		w.order = append(w.order, x.hash)

@@ -13,6 +13,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"signalbox/edge/source"
+	"signalbox/internal/lists"
 )
 
 // A receipt records that the message with a certain packet ID is about to be stored at a certain place on disk.
@@ -83,7 +84,7 @@ func decodeReceipts(data []byte) []receiptRecord {
 		all = append(all, x)
 	}
 
-	slices.SortFunc(all, func(a, b receiptRecord) int { return cmp.Compare(a.number, b.number) })
+	lists.Sort(all, func(a, b receiptRecord) int { return cmp.Compare(a.number, b.number) })
 	return all
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
 )
 
 // maxExamples is how many rows of each kind (added, changed and deleted) Load describes.
@@ -66,7 +67,7 @@ func (s *State) Load(by string, rows *column.Batch, lacks []string, replace bool
 	}
 
 	// List the added rows first, then the changed ones, and then the deleted ones.
-	slices.SortStableFunc(examples, func(a, b string) int { return strings.Index("+~-", a[:1]) - strings.Index("+~-", b[:1]) })
+	lists.SortStable(examples, func(a, b string) int { return strings.Index("+~-", a[:1]) - strings.Index("+~-", b[:1]) })
 	return c, examples, nil
 }
 
