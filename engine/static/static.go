@@ -7,6 +7,7 @@ package static
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -213,6 +214,11 @@ func (t *reader) detectFormat() error {
 	head, err := io.ReadAll(io.LimitReader(textfile.Reader(raw), headBytes))
 	if err != nil {
 		return err
+	}
+
+	// In a table with one column, the closing fence would become a row.
+	if strings.HasPrefix(string(head), "```") {
+		return errors.New("line 1 is a Markdown code fence: remove the lines that have ```")
 	}
 
 	text := afterComments(string(head))

@@ -132,6 +132,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		"A,5,\nB,6,SP\n":                    "it needs a header line",
 		"id,id\n":                           "line 1: column \"id\" is named twice",
 		"":                                  "line 1: empty file; the first line must name the columns",
+		"```csv\nid\nA\n```\n":              "line 1 is a Markdown code fence",
 		" \n\n":                             "line 1: empty file",
 		"id,seats\nA\n":                     "line 2 has 1 values, but line 1 names 2 columns",
 		"id,seats\nA,5,6\n":                 "line 2 has 3 values, but line 1 names 2 columns",
