@@ -23,6 +23,8 @@ type entry struct {
 
 // fn creates the entry of a function. It derives the name and the number of arguments from the signature, in which
 // brackets mark optional arguments.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func fn(signature, doc, example string, bind binder) entry {
 	name, params, _ := strings.Cut(signature, "(")
 	params, _, _ = strings.Cut(params, ")")

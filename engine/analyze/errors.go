@@ -16,6 +16,8 @@ import (
 )
 
 // fail makes an analysis error with Spark's condition and SQLSTATE.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func fail(pos sql.Pos, condition, state, format string, args ...any) error {
 	return &expr.Error{Phase: expr.Analysis, Condition: condition, SQLState: state,
 		Message: fmt.Sprintf(format, args...), Line: pos.Line, Col: pos.Col}

@@ -300,6 +300,8 @@ func (m *Mistake) Unwrap() error { return m.Err }
 func (m *Mistake) ErrorCode() errcode.Code { return errcode.Invalid }
 
 // Errorf returns an analysis error at a position in a statement. condition is the error class, such as INVALID_OPTION.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func Errorf(pos sql.Pos, condition, format string, args ...any) error {
 	return &expr.Error{Phase: expr.Analysis, Condition: condition, Message: fmt.Sprintf(format, args...), Line: pos.Line, Col: pos.Col}
 }

@@ -24,11 +24,15 @@ func Try(f func()) (err error) {
 }
 
 // analysisErr builds an error that Spark would raise while it analyses a query.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func analysisErr(cond, state, format string, args ...any) *Error {
 	return &Error{Phase: Analysis, Condition: cond, SQLState: state, Message: fmt.Sprintf(format, args...)}
 }
 
 // runtimeErr builds an error that Spark would raise while it computes a row.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func runtimeErr(cond, state, format string, args ...any) *Error {
 	return &Error{Phase: Runtime, Condition: cond, SQLState: state, Message: fmt.Sprintf(format, args...)}
 }

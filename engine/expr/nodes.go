@@ -17,6 +17,8 @@ type columnRef struct {
 
 // NewColumn refers to the column of a batch at an ordinal. The ordinal -1 makes a reference that can only be printed,
 // and that prints as its name alone.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func NewColumn(ordinal int, name string, t column.Type) Expr { return &columnRef{ordinal, name, t} }
 
 // ColumnOrdinal returns the ordinal of e if e is a plain column reference.
@@ -83,6 +85,8 @@ type literal struct {
 }
 
 // NewLiteral returns a constant of type t.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func NewLiteral(t column.Type, d column.Datum) Expr { return &literal{t: t, d: d} }
 
 // Constant returns the value of a literal.

@@ -56,16 +56,22 @@ type function struct {
 }
 
 // fn makes the registry entry of a function that is computed row by row, and whose result type ret describes.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func fn(name, sig, ret, doc, example, result string, eval evalFunc) function {
 	return function{name: name, sig: sig, ret: ret, doc: doc, example: example, result: result, eval: eval}
 }
 
 // bound makes the registry entry of a function that has its own binder, which determines the result type.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func bound(name, sig, params, doc, example, result string, bind binder) function {
 	return function{name: name, sig: sig, params: params, doc: doc, example: example, result: result, bind: bind}
 }
 
 // operator makes the unlisted registry entry of an operator that the parser emits.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func operator(names, sig string, bind binder) function {
 	return function{name: names, sig: sig, bind: bind, hidden: true}
 }

@@ -30,6 +30,7 @@ func Format(n Node) string {
 // writer formats a syntax tree as SQL. Each method writes the node or clause that it is named after.
 type writer struct{ strings.Builder }
 
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func (w *writer) put(parts ...string) {
 	for _, s := range parts {
 		w.WriteString(s)

@@ -341,6 +341,8 @@ func (p *parser) unexpected(expected string) {
 }
 
 // failAt aborts parsing with an error that has Spark's condition cond and the SQLSTATE state.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func (p *parser) failAt(pos Pos, cond, state, msg, hint string) {
 	panic(&Error{Pos: pos, Condition: cond, SQLState: state, Msg: msg, Hint: hint})
 }
