@@ -22,6 +22,7 @@ var releases = []release{
 	{"fc0e9ad06ae56ad5a19143c14ebcc0d4fa7e3700", 6},
 	{"f62da37a0d362009f959e5b7474bf543f782762f", 7},
 	{"a91b065c9a1b6142feb2de16ec0e79708d0eaaba", 8},
+	{"63da49fe019b7f314471ea2c90333bbe5e1309cd", 9},
 }
 
 func lastRelease() release { return releases[len(releases)-1] }
