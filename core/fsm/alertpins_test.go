@@ -22,7 +22,7 @@ var (
 )
 
 const (
-	lastPinnedLevel = 8
+	lastPinnedLevel = 9
 
 	alertPinFile  = "testdata/alert-hashes.txt"
 	mergeSnapshot = "testdata/alert-merge.snapshot"
