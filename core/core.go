@@ -649,6 +649,8 @@ func (n *Node) attach(p *parts, was string) {
 		FetchCopy: func(ctx context.Context, sink string) (string, error) {
 			return p.fetcher.Fetch(ctx, n.sinks.Find(sink))
 		},
+		Forgotten: p.machine.Tombstones,
+
 		Cluster: p.lineage,
 		Applied: func() uint64 { at, _ := p.machine.Chain(); return at },
 		Current: func() bool { return p.members.Current() == nil },

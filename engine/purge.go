@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -85,48 +84,6 @@ func (p *purge) keyIn(r *relation) map[string]string {
 	return key
 }
 
-// labelsIn returns the device's key as the labels of a rule, or nil if the rule does not alert by the whole key. Labels
-// are strings, so an alert from before a type change may spell a number differently. The result has one set of labels
-// for each spelling.
-func (p *purge) labelsIn(e *Engine, rule int) []map[string]string {
-	by := e.alerts.Set().By(rule)
-	for _, source := range e.alerts.Rules()[rule].Sources {
-		r := e.cat.find(source)
-		device := Selector{Key: p.keyIn(r)}
-
-		sets := []map[string]string{{}}
-		for _, name := range device.names() {
-			forms := key.Forms(r.Schema.Fields[ddl.Ordinal(r.Schema, name)].Type.Kind, device.Key[name])
-			if !e.features().Has(feature.RecomputeJobs) || len(sets) >= maxLabelSets {
-				forms = forms[:1]
-			}
-			if i := slices.IndexFunc(by, func(label string) bool { return strings.EqualFold(label, name) }); i >= 0 {
-				sets = withLabel(sets, by[i], forms)
-			}
-		}
-
-		if device.Key != nil && len(sets[0]) == len(device.Key) {
-			return sets
-		}
-	}
-	return nil
-}
-
-// maxLabelSets bounds the forms of one key. Each numeric column doubles them.
-const maxLabelSets = 64
-
-// withLabel extends each set of labels by each value of a further label.
-func withLabel(sets []map[string]string, name string, values []string) (out []map[string]string) {
-	for _, set := range sets {
-		for _, value := range values {
-			labels := maps.Clone(set)
-			labels[name] = value
-			out = append(out, labels)
-		}
-	}
-	return out
-}
-
 // Footprint finds the data of one device of a stream. It changes nothing.
 func (e *Engine) Footprint(device Selector) (f Footprint) {
 	e.mu.Lock()
@@ -149,12 +106,10 @@ func (e *Engine) Footprint(device Selector) (f Footprint) {
 		f.Held = f.Held || r.pipe.Holds(&p.Device)
 	}
 
-	for i := range e.alerts.Rules() {
-		for _, labels := range p.labelsIn(e, i) {
-			f.Rules = append(f.Rules, Selector{e.alerts.Rules()[i].ID(), labels})
-			f.Alerts += e.alerts.Set().Count(i, labels)
-		}
-	}
+	p.eachAlertKey(e, func(rule int, labels map[string]string) {
+		f.Rules = append(f.Rules, Selector{e.alerts.Rules()[rule].ID(), labels})
+		f.Alerts += e.alerts.Set().Count(rule, labels)
+	})
 
 	mentioned := p.refusedMatcher(e)
 	for _, r := range []*ring{e.rejected, e.cat.find(device.Name).late} {
@@ -185,11 +140,9 @@ func (e *Engine) Purge(device Selector) {
 		}
 	}
 
-	for i := range e.alerts.Rules() {
-		for _, labels := range p.labelsIn(e, i) {
-			e.alerts.Queue(e.alerts.Set().Erase(i, labels, e.now()))
-		}
-	}
+	p.eachAlertKey(e, func(rule int, labels map[string]string) {
+		e.alerts.Queue(e.alerts.Set().Erase(rule, labels, e.now()))
+	})
 }
 
 // RecomputedReaders returns the updating tables that may be recomputed because of a purge in the stream source, or an

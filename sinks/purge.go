@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 )
 
@@ -21,6 +22,10 @@ type Purge struct {
 	// IDs of all rows that the table has now.
 	Keep map[engine.RowID]bool
 
+	// Rules selects the alerts of a forgotten device, both their states and their history. It is set if and only if Table
+	// is Alerts. If the destination does not store the log index of alerts, it deletes those up to and including Before.
+	Rules []engine.Selector
+
 	// Before, unless it is 0, also selects rows beyond UpTo that were written before this log time (µs). This is needed
 	// because a restore sets the log index back, but not the time.
 	Before int64
@@ -31,6 +36,15 @@ type Purge struct {
 
 // Covers reports whether a row that was written at a log index and time is old enough to be purged.
 func (p *Purge) Covers(index uint64, time int64) bool { return index <= p.UpTo || time < p.Before }
+
+// SelectsAlert reports whether Rules matches an alert.
+func (p *Purge) SelectsAlert(group, rule string, labels map[string]string) bool {
+	var list []alert.Label
+	for name, value := range labels {
+		list = append(list, alert.Label{Name: name, Value: value})
+	}
+	return SelectsAlert(p.Rules, group, rule, list)
+}
 
 // Purger is a sink with scope Leader that can search a table for rows to delete.
 type Purger interface {

@@ -1,6 +1,11 @@
 package sinks
 
-import "signalbox/engine"
+import (
+	"slices"
+
+	"signalbox/engine"
+	"signalbox/engine/alert"
+)
 
 // Tombstone records that the data of a device, up to a log entry, is deleted.
 type Tombstone struct {
@@ -9,6 +14,27 @@ type Tombstone struct {
 	Tables []engine.Selector // select its rows, which reach every sink as ordinary deletions
 	Rules  []engine.Selector // select its alerts
 	Time   int64             // time of the log entry, µs; 0 before feature.TombstoneTimes
+}
+
+// Covers reports whether the tombstone deletes a transition that the log entry index has caused.
+func (t *Tombstone) Covers(a *alert.Transition, index uint64) bool {
+	return index <= t.Index && SelectsAlert(t.Rules, a.Group, a.Rule, a.Labels)
+}
+
+// SelectsAlert reports whether one of the selectors matches an alert.
+func SelectsAlert(selectors []engine.Selector, group, rule string, labels []alert.Label) bool {
+	id := group + "/" + rule
+	return slices.ContainsFunc(selectors, func(s engine.Selector) bool {
+		if s.Name != id {
+			return false
+		}
+		for name, value := range s.Key {
+			if !slices.Contains(labels, alert.Label{Name: name, Value: value}) {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // Eraser is a sink on every node that can delete what ordinary deletions do not reach, such as the record of alerts.

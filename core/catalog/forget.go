@@ -13,9 +13,11 @@ import (
 	"signalbox/core/history"
 	"signalbox/core/recompute"
 	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
 	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
+	"signalbox/sinks"
 )
 
 // ForgetRequest selects readings of a stream: by the values of columns, by a range of event time, or by both.
@@ -223,14 +225,50 @@ func (c *Catalog) countByKey(ctx context.Context, out *Forgotten) error {
 	}
 
 	for _, s := range c.sinks().All { // also one that no longer takes these tables
-		if s.Purger != nil && len(found.Tables) > 0 && feature.At(c.Level()).Has(feature.Jobs) {
+		if s.Purger != nil && len(found.Tables)+len(found.Rules) > 0 && feature.At(c.Level()).Has(feature.Jobs) {
 			out.Databases = append(out.Databases, s.Name())
 		}
 	}
 
-	out.Alerts = found.Alerts
-	out.Found = out.Found || found.Held || len(out.Rows)+found.Alerts+found.Refused > 0
+	if err != nil {
+		return err
+	}
+
+	stored, err := c.countStoredAlerts(ctx, found.Rules)
+	out.Alerts = max(found.Alerts, stored)
+	out.Found = out.Found || found.Held || len(out.Rows)+out.Alerts+found.Refused > 0
 	return err
+}
+
+// countStoredAlerts counts the alerts in results.db that the selectors match. It has those of former rules too.
+func (c *Catalog) countStoredAlerts(ctx context.Context, selectors []engine.Selector) (int, error) {
+	ids := map[string]bool{}
+	for _, s := range c.sinks().All {
+		if s.AlertHistorian == nil {
+			continue
+		}
+
+		// Many rules have the same labels, so scan once for each set of labels.
+		for i, selector := range selectors {
+			if slices.ContainsFunc(selectors[:i], func(x engine.Selector) bool { return maps.Equal(x.Key, selector.Key) }) {
+				continue
+			}
+			q := alert.HistoryQuery{AsOf: math.MaxInt64, From: math.MinInt64, To: math.MaxInt64, Interrupt: ctx.Err}
+			for name, value := range selector.Key {
+				q.Labels = append(q.Labels, alert.Label{Name: name, Value: value})
+			}
+			q.Use = func(t *alert.Transition) bool {
+				if sinks.SelectsAlert(selectors, t.Group, t.Rule, t.Labels) {
+					ids[t.ID] = true
+				}
+				return true
+			}
+			if err := s.AlertHistorian.AlertHistory(q); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return len(ids), nil
 }
 
 // setTableLists sets the lists of recomputed and kept tables from the actions of a job.

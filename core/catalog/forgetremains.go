@@ -25,6 +25,7 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 		out = append(out, Place{"alerts", "all of them: a range deletes none"})
 	} else {
 		erased = c.runner().State.Footprint(device).Tables
+		out = append(out, Place{"alerts", "those that have no label for the key, and silences that name it"})
 	}
 
 	for _, s := range c.sinks().All {
@@ -46,7 +47,7 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 		for _, name := range tables {
 			out = append(out, Place{"results.db, table " + name, "rows of a table that was dropped or set aside"})
 		}
-		out = append(out, Place{"results.db", "alerts of dropped rules, and free pages until SQLite reuses them"})
+		out = append(out, Place{"results.db", "free pages until SQLite reuses them"})
 	}
 	out = append(out, c.userTables(device.Name)...)
 
@@ -68,7 +69,7 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 		Place{"history files", "the key; readings until a background sweep ends; messages that could not be decoded"},
 		Place{"Raft log and snapshots", "the key; readings and rows until later snapshots replace them"},
 		Place{"$audit", "the key or name, if it was given to retire"},
-		Place{"agents", "batches in their spools, their input checks, and the notes of signalbox up"},
+		Place{"agents", "batches in their spools, their on-board alerts and input checks, and the notes of signalbox up"},
 		Place{"logs and built-in alerts", "names and single values that their messages have quoted"},
 		Place{"archive, exports and backups", "everything that was written before now"}), nil
 }
@@ -95,7 +96,7 @@ func (c *Catalog) remainsInStatic(name string) []Place {
 // remainsIn says what a sink other than results.db may retain.
 func remainsIn(s *sinkset.Sink, ranged bool) string {
 	if s.Purger != nil && !ranged {
-		return "alerts and dropped tables; older rows until a background scan ends, whose errors status shows; " +
+		return "dropped tables; alerts and older rows until a background scan ends, whose errors status shows; " +
 			"the scan is skipped while another cluster writes there"
 	}
 	return "alerts, dropped tables, and rows that results.db no longer has; " +

@@ -93,6 +93,8 @@ type Options struct {
 
 	// Alerts returns the active alerts, and the most recently ended ones. If it is nil, no states are republished.
 	Alerts func(resolved int) (active, over []alert.Active, index uint64)
+	// Forgotten returns the tombstones, whose alerts are never resent. It may be nil.
+	Forgotten func() []sinks.Tombstone
 
 	// Lives returns, for each table of current values, a token that changes whenever the table is reset. The store uses
 	// it to delete the rows from before the reset. version is the version of the declarations, and index the log entry

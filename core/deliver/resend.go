@@ -285,7 +285,7 @@ func (db *databaseDriver) writeSlice(ctx context.Context, r *resending) error {
 		batches = r.address(db.sink, r.rowBatches(r.written, to, r.changed, db.logTime))
 		batches = db.newest.dropOutdated(batches)
 	} else {
-		batches = r.alertBatches(r.written, to, db.alertStates(), db.logTime)
+		batches = db.withoutForgotten(r.alertBatches(r.written, to, db.alertStates(), db.logTime))
 	}
 
 	began := time.Now()
@@ -308,6 +308,18 @@ func (db *databaseDriver) writeSlice(ctx context.Context, r *resending) error {
 	r.written = to
 	r.rowsSent += sent
 	return nil
+}
+
+// withoutForgotten removes the resent transitions that a tombstone covers. The page may have been read before results.db
+// erased them, and the sink may have been purged since.
+func (db *databaseDriver) withoutForgotten(batches []sinks.Batch) []sinks.Batch {
+	if db.w.d.opts.Forgotten == nil {
+		return batches
+	}
+	for _, t := range db.w.d.opts.Forgotten() {
+		batches = slices.DeleteFunc(batches, func(b sinks.Batch) bool { return t.Covers(&b.Alerts[0], b.Alerts[0].Index) })
+	}
+	return batches
 }
 
 func (db *databaseDriver) alertStates() []alert.Active {

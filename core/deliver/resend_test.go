@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"signalbox/core/fsm/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/sinks"
@@ -30,6 +33,7 @@ type lastWins struct {
 	stored   map[string]string
 	keeps    time.Duration
 	onResent func()
+	alerts   []string // the IDs of the transitions that were resent
 }
 
 func (*lastWins) TakesResent() bool                     { return true }
@@ -43,6 +47,9 @@ func (d *lastWins) Write(_ context.Context, batches []sinks.Batch, _ uint64) err
 	}
 	for _, b := range batches {
 		store(d.stored, b)
+		if b.Resent && len(b.Alerts) > 0 {
+			d.alerts = append(d.alerts, b.Alerts[0].ID)
+		}
 	}
 	if len(batches) > 0 && batches[0].Resent && d.onResent != nil {
 		d.onResent()
@@ -72,6 +79,8 @@ type site struct {
 	model    map[string]string
 	expires  bool          // the deletions of the table untimed come from state_ttl
 	reset    atomic.Uint64 // the entry at which the table untimed is reset; 0 = never
+
+	tombstones []sinks.Tombstone // guarded by database.mu
 }
 
 func (s *site) Submit(_ context.Context, it fsm.Item) (fsm.Result, error) {
@@ -97,6 +106,11 @@ func (s *site) lives(known uint64) (version, index uint64, began map[string]stri
 		began = map[string]string{"untimed": fmt.Sprint(index)}
 	}
 	return version, index, began
+}
+
+func (s *site) forgotten() (all []sinks.Tombstone) {
+	s.database.set(func() { all = s.tombstones })
+	return all
 }
 
 func newSite(t *testing.T, age, retention time.Duration) *site {
@@ -127,7 +141,7 @@ func newSiteWith(t *testing.T, age, retention time.Duration, database func(*site
 	ob.Define(s.tables)
 	s.delivery = deliver.New(deliver.Options{Node: "n0", Sinks: []sinks.Sink{results, target}, Source: s,
 		Cluster:    func() (string, string) { return "c1", "" },
-		Leadership: s, Submit: s, Rand: rand.New(rand.NewPCG(1, 2)), Lives: s.lives,
+		Leadership: s, Submit: s, Rand: rand.New(rand.NewPCG(1, 2)), Lives: s.lives, Forgotten: s.forgotten,
 		Shown: func(string) (map[engine.RowID]bool, bool) { return nil, true }})
 	done := make(chan struct{})
 	go func() { defer close(done); s.delivery.Run(t.Context()) }()
@@ -192,6 +206,31 @@ func TestAGapIsFilledWhileRowsChangeAndLeadersFail(t *testing.T) {
 	t.Run("live rows first", func(t *testing.T) {
 		s, _ := newStampedSite(t, 5*24*time.Hour, -1)
 		fillGap(t, s)
+	})
+}
+
+// Here, results.db has not applied the tombstone yet.
+func TestForgottenAlertsAreNotResent(t *testing.T) {
+	s := newSite(t, time.Hour, -1)
+	fire := func(id, bus string) {
+		s.index++
+		s.ob.Append(s.index, time.Now().UnixMicro(), nil, []alert.Transition{{ID: id, Seq: 1, Group: "g", Rule: "r",
+			To: alert.Firing, At: s.oldest + int64(s.index), Labels: []alert.Label{{Name: "bus", Value: bus}}}})
+	}
+	fire("forgotten", "7")
+	fire("other", "8")
+	device := engine.Selector{Name: "g/r", Key: map[string]string{"bus": "7"}}
+	s.database.set(func() { s.tombstones = []sinks.Tombstone{{Index: s.index, Rules: []engine.Selector{device}}} })
+	fire("later", "7")
+
+	if !s.ob.Sync("db", []outbox.Span{{Table: sinks.Alerts, From: math.MinInt64, To: math.MaxInt64}}, time.Now().UnixMicro()) {
+		t.Fatal("the sync was refused")
+	}
+	s.recover()
+	s.database.set(func() {
+		if want := []string{"other", "later"}; !slices.Equal(s.database.alerts, want) {
+			t.Errorf("resent %q, want %q", s.database.alerts, want)
+		}
 	})
 }
 

@@ -176,6 +176,7 @@ func (m *Machine) activate(c *Change) error {
 		}
 	}
 
+	s.recordLabelOrigins()
 	if err := p.Commit(); err != nil {
 		return err
 	}

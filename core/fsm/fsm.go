@@ -179,6 +179,9 @@ type meta struct {
 	limits     Limits              // zero until the log has an ItemLimits
 
 	unsent map[string]commands.Unsent // by topic; never changed in place
+
+	// labelOrigins describes the rules as they were before each change, for forget. It is never changed in place.
+	labelOrigins []engine.LabelOrigin
 }
 
 // AgentGap describes readings that an agent has reported as dropped, for example by a configured policy.
@@ -455,6 +458,7 @@ func (m *Machine) finish(run bool) any {
 		changes = append(rewritten, changes...)
 	}
 	s.outbox.Append(s.index, s.time, changes, out.Alerts)
+	s.eraseWaitingAlerts()
 	s.noteDeletions(changes)
 	s.jobs.NoteGaps(s.outbox.HasUserTableGap)
 

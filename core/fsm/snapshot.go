@@ -273,6 +273,9 @@ func (s *meta) back(f *wire.Fields, agentFields agentCodec) {
 	if s.features().Has(feature.UnsentCommands) {
 		s.unsentFields(f)
 	}
+	if s.features().Has(feature.ForgottenAlerts) {
+		s.labelOriginFields(f)
+	}
 }
 
 // decode reads what meta.encode has written into a new state.

@@ -112,7 +112,7 @@ func (m *Machine) applyTombstone(d []byte) error {
 	}
 
 	// Find the device in tables and alerts before the purge removes it, because the sinks must delete the same rows.
-	found := s.engine.Footprint(device)
+	found := s.footprint(device)
 	s.markForgotten(device.Name)
 	s.engine.Purge(device)
 	s.noteRemoval(condition.Removal{Stream: device.Name, Key: device.Key, Forgotten: true})
@@ -147,5 +147,7 @@ func (m *Machine) Tombstones() []sinks.Tombstone {
 
 // Footprint finds a device of a stream in tables and alerts.
 func (m *Machine) Footprint(device engine.Selector) engine.Footprint {
-	return withEngine(m, func(e *engine.Engine) engine.Footprint { return e.Footprint(device) })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.st.footprint(device)
 }

@@ -271,6 +271,8 @@ func (w *worker) readTransitions(now time.Time) error {
 func (w *worker) take(list []alert.Transition, now time.Time) {
 	for _, t := range list {
 		switch {
+		case t.Erases():
+			w.erase(t.ID)
 		case w.r.after > 0:
 			if w.escalates(&t, now) {
 				w.takeLive(t)
@@ -290,6 +292,26 @@ func (w *worker) take(list []alert.Transition, now time.Time) {
 		} else if n.updated.IsZero() {
 			w.markUpdated(n, now)
 		}
+	}
+}
+
+// erase drops the queued changes of an alert whose device was forgotten. If the receiver may have been told that the alert
+// fires, it still gets the resolution, in redacted form.
+func (w *worker) erase(id string) {
+	for key, n := range w.changes { // unordered: each by itself
+		if !strings.HasPrefix(n.ID, id) { // takeLate adds a suffix
+			continue
+		}
+
+		mayBeKnown := n.was.On() || n.mayBeSent
+		if n.urgent() || !mayBeKnown {
+			delete(w.changes, key)
+			continue
+		}
+		n.Transition = n.Redacted()
+		n.extremes = alert.Extremes{}
+		n.opened = nil
+		n.lastEnd = nil
 	}
 }
 

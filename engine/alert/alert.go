@@ -63,6 +63,9 @@ type Transition struct {
 	Historical bool
 
 	Incident *Incident `json:",omitempty"` // nil without feature.AlertEpisodes
+
+	// Index is the log entry that caused the transition. Only the results of a HistoryQuery have it.
+	Index uint64 `json:"-"`
 }
 
 // An alert starts to flap when it has fired FlapLimit times, each less than FlapCalm after the one before. It is calm

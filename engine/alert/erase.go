@@ -1,11 +1,58 @@
 package alert
 
-import "signalbox/engine/alert/alertstate"
+import (
+	"maps"
+	"regexp"
+	"slices"
+
+	"signalbox/engine/alert/alertstate"
+	"signalbox/internal/feature"
+)
 
 // erased is the reason of the last transition of an alert whose device was forgotten.
 const erased = "it was forgotten"
 
-// Count returns how many alerts of a rule, active or past, have the given values in their by columns.
+// Erases reports whether t is the last transition of an alert whose device was forgotten. The alert has already ended,
+// so t is no news for people. It tells consumers to delete what they keep of the alert.
+func (t *Transition) Erases() bool {
+	hadEnded := t.From == Resolved || t.From == Inactive
+	return t.Reason == erased && hadEnded && t.To == Inactive
+}
+
+// Redacted returns t without anything that it says about readings. The labels stay, because they route the transition,
+// and some receivers identify an alert by them.
+func (t *Transition) Redacted() Transition {
+	return Transition{ID: t.ID, Episode: t.Episode, Seq: t.Seq, Group: t.Group, Rule: t.Rule,
+		From: t.From, To: t.To, At: t.At, Labels: t.Labels, Reason: t.Reason}
+}
+
+// labelCopy matches a template that prints one column and nothing else, and captures the column.
+var labelCopy = regexp.MustCompile(`^\{\{-?\s*` + labelReference.String() + `\s*-?\}\}$`)
+
+// ColumnLabel is a label whose value is that of a column of the rule's query.
+type ColumnLabel struct{ Label, Column string }
+
+// ColumnLabels lists a rule's by columns, and then the labels whose template prints a further column unchanged.
+func (s *Set) ColumnLabels(rule int) (list []ColumnLabel) {
+	def := s.rules[rule].def
+	for _, name := range def.by {
+		list = append(list, ColumnLabel{name, name})
+	}
+	return append(list, def.copiedColumns()...)
+}
+
+// copiedColumns lists the labels whose template prints one of c.extra unchanged.
+func (c *compiled) copiedColumns() (list []ColumnLabel) {
+	for _, l := range c.Labels {
+		m := labelCopy.FindStringSubmatch(l.Value)
+		if m != nil && slices.Contains(c.extra, m[1]) && !slices.Contains(c.by, l.Name) {
+			list = append(list, ColumnLabel{l.Name, m[1]})
+		}
+	}
+	return list
+}
+
+// Count returns how many alerts of a rule, active or past, have the given values in their ColumnLabels.
 func (s *Set) Count(rule int, by map[string]string) (alerts int) {
 	r := s.rules[rule]
 	for _, k := range r.matching(by) {
@@ -16,9 +63,9 @@ func (s *Set) Count(rule int, by map[string]string) (alerts int) {
 	return alerts
 }
 
-// Erase ends the alerts of a rule that have the given values in their by columns, and deletes their values and history.
-// The sequence number remains, because consumers keep the highest one and would ignore a later episode that started
-// again at 1.
+// Erase ends the alerts of a rule that have the given values in their ColumnLabels, and deletes their values and
+// history. The sequence number remains, because consumers keep the highest one and would ignore a later episode that
+// started again at 1.
 func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 	r := s.rules[rule]
 	keys := r.matching(by)
@@ -29,6 +76,9 @@ func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 
 	for _, k := range keys {
 		r.update(k, func(a instance) {
+			if a.seq > 0 && r.features().Has(feature.ForgottenAlerts) {
+				a.publishErasure(by, at)
+			}
 			a.machine = alertstate.New()
 			a.judged = judgement{}
 			*a.texts() = texts{why: erased}
@@ -37,11 +87,41 @@ func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 	}
 
 	r.group.erase(by)
-	return ended
+	return append(ended, s.takeTransitions()...)
 }
 
-// matching returns the keys that have the given values in their by columns.
-func (r *ruleState) matching(by map[string]string) []int32 { return r.def.matching(r.packed, by) }
+// publishErasure publishes the transition that Erases recognizes. Its only labels are those that selected the alert.
+func (a instance) publishErasure(labels map[string]string, at int64) {
+	def := a.rule.def
+	t := Transition{ID: def.id(a.rule.packed[a.k]), Episode: at, Group: def.Group, Rule: def.Name,
+		From: stateNames[a.Emitted()], To: Inactive, At: at, Reason: erased}
+	for name, value := range labels { // unordered: sorted below
+		t.Labels = append(t.Labels, Label{name, value})
+	}
+	sortLabels(t.Labels)
+	a.publish(t)
+}
+
+// matching returns the keys that have the given values in their ColumnLabels.
+func (r *ruleState) matching(labels map[string]string) []int32 {
+	by := maps.Clone(labels)
+	extra := map[int]string{} // the wanted values, by position in texts.extra
+	for _, c := range r.def.copiedColumns() {
+		if value, wanted := by[c.Label]; wanted {
+			extra[slices.Index(r.def.extra, c.Column)] = value
+			delete(by, c.Label)
+		}
+	}
+
+	return slices.DeleteFunc(r.def.matching(r.packed, by), func(k int32) bool {
+		for i, value := range extra { // unordered: all have to be there
+			if shown := r.peekTexts(k).extra; i >= len(shown) || shown[i] != value {
+				return true
+			}
+		}
+		return false
+	})
+}
 
 // matching returns the indexes of the packed keys in all that have the given values in their by columns.
 func (c *compiled) matching(all []string, by map[string]string) (keys []int32) {

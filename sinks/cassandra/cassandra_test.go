@@ -264,6 +264,7 @@ func TestRealCassandra(t *testing.T) {
 				Open:         func() (sinks.Sink, error) { return Open(config.Fill(options(ks))) },
 				Rows:         func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readRows(reader, ks, table) },
 				Alerts:       func() (map[string]sinktest.Alert, error) { return readAlerts(reader, ks) },
+				Transitions:  func() ([]string, error) { return readTransitions(reader, ks) },
 				Break:        func(table sinks.Table) (func() error, error) { return blockColumn(reader, options(ks), table) },
 				Foreign:      func(table sinks.Table) (func() error, error) { return foreignTable(reader, ks, table) },
 				Count:        func(table sinks.Table) (int, error) { return countRows(t, reader, options(ks), table) },
@@ -306,4 +307,12 @@ func readAlerts(s *gocql.Session, keyspace string) (map[string]sinktest.Alert, e
 		labels = nil
 	}
 	return out, iter.Close()
+}
+
+func readTransitions(s *gocql.Session, keyspace string) (ids []string, err error) {
+	iter := s.Query(fmt.Sprintf("SELECT id FROM %s.alerts_history", quote(keyspace))).Iter()
+	for id := ""; iter.Scan(&id); {
+		ids = append(ids, id)
+	}
+	return ids, iter.Close()
 }

@@ -18,7 +18,7 @@ import (
 	"signalbox/sinks/row"
 )
 
-// A purge deletes the rows of a forgotten device, or the old rows of a table that was reset; see sinks.Purge. For each
+// A purge deletes the rows or alerts of a forgotten device, or the old rows of a reset table; see sinks.Purge. For each
 // version of the table (see layout.version), purgepartitions.go finds the partitions, and this file deletes the rows
 // within them. A read that is too large for the server is split into ranges; see sweep.
 
@@ -32,7 +32,37 @@ func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
 	defer session.Close()
 	own.session = session
 
-	versions, err := own.versions(ctx, &layout{name: tableName(p.Table)})
+	if p.Table != sinks.Alerts {
+		return s.purgeVersions(ctx, own, tableName(p.Table), p)
+	}
+	for _, ofRule := range byPartition(p) {
+		for _, table := range []string{alertsTable, historyTable} {
+			err = cmp.Or(err, s.purgeVersions(ctx, own, table, ofRule))
+		}
+	}
+	return err
+}
+
+// byPartition splits a purge of alerts by rule, and gives each part the partition key of its rule as Key. The name of a
+// group may contain a slash too, so each slash of GROUP/RULE gives a part.
+func byPartition(p sinks.Purge) (parts []sinks.Purge) {
+	for _, rule := range p.Rules {
+		for i, c := range rule.Name {
+			if c != '/' {
+				continue
+			}
+			p.Key = map[string]string{"rule_group": rule.Name[:i], "rule": rule.Name[i+1:]}
+			if !slices.ContainsFunc(parts, func(known sinks.Purge) bool { return maps.Equal(known.Key, p.Key) }) {
+				parts = append(parts, p)
+			}
+		}
+	}
+	return parts
+}
+
+// purgeVersions purges every version of a table through the sink own.
+func (s *Sink) purgeVersions(ctx context.Context, own *Sink, table string, p sinks.Purge) error {
+	versions, err := own.versions(ctx, &layout{name: table})
 	if err != nil {
 		return err
 	}
@@ -161,8 +191,15 @@ func newTablePurge(s *Sink, v existingTable, p sinks.Purge) (*tablePurge, bool) 
 
 	t.token = "token(" + strings.Join(t.partition, ", ") + ")"
 	t.key = slices.Concat(t.partition, v.keyColumns("clustering"))
-	t.selectors = slices.Concat(t.key, []string{quote(row.Index), writeTime(row.Index), quote(row.ID)},
+	t.selectors = slices.Concat(t.key, []string{quote(row.Index), writeTime(row.Index)},
 		sortedKeys(t.inRow), sortedKeys(t.inPartition))
+	if p.Table == sinks.Alerts {
+		t.ownsPartitions = false
+		t.selectors = append(t.selectors, quote("labels"))
+		return t, true
+	}
+
+	t.selectors = append(t.selectors, quote(row.ID))
 	if _, has := v.columns[keysColumn]; has {
 		t.selectors = append(t.selectors, quote(keysColumn))
 	}
@@ -174,9 +211,16 @@ func (c cells) written() int64 { return c[writeTime(row.Index)].integer() }
 
 // selects reports whether the purge deletes a row.
 func (t *tablePurge) selects(c cells) bool {
+	old := t.Covers(uint64(c[quote(row.Index)].integer()), c.written())
+	if t.Table == sinks.Alerts {
+		var labels map[string]string
+		cell := c[quote("labels")]
+		isRead := gocql.Unmarshal(cell.info, cell.data, &labels) == nil
+		return old && isRead && c.matches(t.inPartition) && t.SelectsAlert(t.Key["rule_group"], t.Key["rule"], labels)
+	}
+
 	var id [16]byte
 	copy(id[:], c[quote(row.ID)].data)
-	old := t.Covers(uint64(c[quote(row.Index)].integer()), c.written())
 	ofDevice := c.matches(t.inPartition) && c.matches(t.inRow) && !c.hasNullIn(t.Key)
 	return old && ofDevice && !t.Keep[id]
 }
@@ -208,7 +252,7 @@ func (t *tablePurge) purgePartition(ctx context.Context, key []any) error {
 	}
 
 	where := whereEqual(t.partition)
-	if len(t.inRow) > 0 {
+	if len(t.inRow) > 0 || t.Table == sinks.Alerts {
 		return t.sweepRows(ctx, where, key, "")
 	}
 
@@ -251,13 +295,19 @@ func (t *tablePurge) sweepRows(ctx context.Context, where string, args []any, su
 		}, nil)
 	}
 
-	// The clustering columns are none, the row ID, or the time and the row ID; see layout.addKey.
-	switch clustering := t.key[len(t.partition):]; len(clustering) {
-	case 0:
+	// The clustering columns of a result table are none, the row ID, or the time and the row ID; see layout.addKey. Alerts
+	// have no row ID, and only their history has a time.
+	clustering := t.key[len(t.partition):]
+	ofAlerts := t.Table == sinks.Alerts
+	switch {
+	case len(clustering) == 0, ofAlerts && len(clustering) == 1:
 		return t.sink.scan(ctx, "SELECT *"+t.from+where, t.selectors, args, func(c cells) error {
 			return t.remove(ctx, c)
 		})
-	case 1:
+	case ofAlerts:
+		return sweep(new(int64(math.MinInt64)), math.MaxInt64,
+			func(from, to int64) error { return within(where, clustering[0], from, to) }, nil)
+	case len(clustering) == 1:
 		return byID(where)
 	default:
 		return sweep(new(int64(math.MinInt64)), math.MaxInt64,

@@ -157,6 +157,10 @@ func (s *Sink) writeAlerts(b *sinks.Batch) {
 // Purge implements sinks.Purger.
 func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
 	return s.server.request(ctx, func() {
+		maps.DeleteFunc(s.server.alerts, func(_ string, a storedAlert) bool {
+			return a.time <= p.Before && sinks.SelectsAlert(p.Rules, a.Group, a.Rule, a.Labels)
+		})
+
 		for key, r := range s.server.rows {
 			selected := key.table == p.Table && r.matches(p.Key) && !p.Keep[key.id]
 			if selected && p.Covers(r.index, r.time) {

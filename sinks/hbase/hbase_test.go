@@ -100,6 +100,16 @@ func alerts(ctx context.Context, s *Sink) (map[string]sinktest.Alert, error) {
 	return out, nil
 }
 
+func transitions(ctx context.Context, s *Sink) (ids []string, err error) {
+	found, err := scan(ctx, s, historyTable)
+	for _, cells := range found {
+		var a row.AlertJSON
+		err = errors.Join(err, json.Unmarshal([]byte(cells["alert"]), &a))
+		ids = append(ids, a.ID)
+	}
+	return ids, err
+}
+
 var windows = sinks.Table{Name: "windows", Key: []string{"start", "bus"}, Entity: []string{"bus"}, Time: "start", Schema: &column.Schema{Name: "windows", Fields: []column.Field{
 	{Name: "start", Type: column.Of(column.Timestamp)}, {Name: "bus", Type: column.Of(column.String)}, {Name: "passengers", Type: column.Of(column.BigInt)}}}}
 
@@ -139,6 +149,8 @@ func TestHBase(t *testing.T) {
 				Open:   func() (sinks.Sink, error) { return Open(config.Fill(o)) },
 				Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return rows(t.Context(), reader, table) },
 				Alerts: func() (map[string]sinktest.Alert, error) { return alerts(t.Context(), reader) },
+
+				Transitions: func() ([]string, error) { return transitions(t.Context(), reader) },
 			}
 		})
 	})

@@ -2,6 +2,7 @@ package hbase
 
 import (
 	"context"
+	"errors"
 	"regexp"
 
 	"signalbox/engine/column"
@@ -15,6 +16,10 @@ var timedKey = regexp.MustCompile(`\dT\d\d:\d\d:[\d.]+Z/[0-9a-f]{32}$`)
 
 // Purge implements sinks.Purger. It scans the whole table, and marks rows as deleted in the way that Write does.
 func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
+	if p.Table == sinks.Alerts {
+		return errors.Join(s.purgeAlerts(ctx, alertsTable, p), s.purgeAlerts(ctx, historyTable, p))
+	}
+
 	table := tableName(p.Table)
 	return s.scans.Resume(table, p, func(at *string) error {
 		return s.scan(ctx, table, *at, func(page []gatewayRow) (string, error) {

@@ -3,6 +3,8 @@ package hbase
 import (
 	"testing"
 
+	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/sinks"
 )
@@ -30,6 +32,20 @@ func TestAPurgeSparesWindowsAndNullKeys(t *testing.T) {
 		if got := markIfSelected(l.encodeRow(&b, c.row, 1, false), sinks.Purge{Key: c.key}); got != c.deleted {
 			t.Errorf("%s: deleted = %v", name, got)
 		}
+	}
+}
+
+// A write that is retried after an outage gets a later timestamp than the forget.
+func TestAPurgeFindsAlertsByTheirIndex(t *testing.T) {
+	a := alert.Transition{Group: "g", Rule: "r", Labels: []alert.Label{{Name: "bus", Value: "7"}}}
+	p := sinks.Purge{UpTo: 5, Before: 5_000, Rules: []engine.Selector{{Name: "g/r", Key: map[string]string{"bus": "7"}}}}
+	withoutIndex := func(ms int64) gatewayRow { return gatewayRow{Cells: alertRow("", ms, 0, &a).Cells[:1]} }
+
+	if !selectsAlert(alertRow("", 9, 5, &a), p) || !selectsAlert(withoutIndex(5), p) {
+		t.Error("an alert from before the forget stays")
+	}
+	if selectsAlert(alertRow("", 9, 6, &a), p) || selectsAlert(withoutIndex(6), p) {
+		t.Error("an alert from after the forget is deleted")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"signalbox/engine/alert"
@@ -148,9 +149,9 @@ func (s *Sink) plan(batches []sinks.Batch) (out []*tableWrite, err error) {
 
 		for j := range b.Alerts {
 			a := &b.Alerts[j]
-			put(historyTable, mayExpire, alertRow(historyKey(a), ms, a))
+			put(historyTable, mayExpire, alertRow(historyKey(a), ms, b.Index, a))
 			if !a.Historical && !b.HistoryOnly {
-				put(alertsTable, neverExpires, alertRow(a.ID, ms, a))
+				put(alertsTable, neverExpires, alertRow(a.ID, ms, b.Index, a))
 			}
 		}
 
@@ -182,8 +183,11 @@ func historyKey(a *alert.Transition) string {
 		keyEscaper.Replace(a.Group), keyEscaper.Replace(a.Rule), text.Timestamp(a.At), a.ID, text.Timestamp(a.Episode), a.Seq, a.Historical)
 }
 
-func alertRow(key string, ms int64, a *alert.Transition) gatewayRow {
-	return gatewayRow{Key: []byte(key), Cells: []cell{{[]byte(family + ":alert"), ms, row.Alert(a)}}}
+// alertRow encodes a transition. A purge needs its log index, because a write that is retried gets a later timestamp.
+func alertRow(key string, ms int64, index uint64, a *alert.Transition) gatewayRow {
+	return gatewayRow{Key: []byte(key), Cells: []cell{
+		{[]byte(family + ":alert"), ms, row.Alert(a)},
+		{[]byte(family + ":index"), ms, strconv.AppendUint(nil, index, 10)}}}
 }
 
 // encodeRow encodes row i with the timestamp ms. If deleted is set, all cells but the metadata are empty.

@@ -23,6 +23,9 @@ type message struct {
 	// inSeries marks a row that the next row on its topic does not supersede, such as a reading or a window.
 	inSeries bool
 	expires  int64 // µs, set by mqtt_max_age; 0 if the message never expires
+	// erases marks the empty message that clears the state of a forgotten alert. It does not supersede the state before it,
+	// so that subscribers see the alert end.
+	erases bool
 
 	batch  *sinks.Batch  // the batch of the row; nil for an alert
 	source sinks.Refusal // the row or transition to report if the broker refuses the message; may be zero
@@ -246,14 +249,14 @@ func (s *Sink) messages(batches []sinks.Batch) ([]message, error) {
 
 	newest := make(map[string]int, len(all))
 	for i := range all {
-		if all[i].Retain {
+		if all[i].Retain && !all[i].erases {
 			newest[all[i].Topic] = i
 		}
 	}
 
 	list := all[:0]
 	for i, m := range all {
-		replaced := m.Retain && newest[m.Topic] != i
+		replaced := m.Retain && newest[m.Topic] > i
 		if replaced && !m.inSeries {
 			continue
 		}
@@ -271,17 +274,22 @@ func (s *Sink) messages(batches []sinks.Batch) ([]message, error) {
 // isPublished reports whether a transition is published. A subscriber to the state topic that has seen firing or
 // no-data also sees the transition that ends it.
 func (s *Sink) isPublished(a *alert.Transition) bool {
-	return a.To.On() || a.From.On() || a.To == alert.Resolved
+	return a.To.On() || a.From.On() || a.To == alert.Resolved || a.Erases()
 }
 
 // alertMessages returns the messages for transition i of a batch.
 func (s *Sink) alertMessages(b *sinks.Batch, i int) (list []message) {
 	a := &b.Alerts[i]
 	payload := row.Alert(a)
-	if !a.Historical {
-		list = []message{s.alertMessage("state", a, payload), s.alertMessage("event", a, payload)}
-	} else {
+	switch {
+	case a.Erases():
+		list = []message{s.alertMessage("state", a, nil)}
+		list[0].erases = true
+		list[0].change = strconv.FormatUint(a.Seq, 10)
+	case a.Historical:
 		list = []message{s.alertMessage("history", a, payload)}
+	default:
+		list = []message{s.alertMessage("state", a, payload), s.alertMessage("event", a, payload)}
 	}
 
 	// A historical transition may end an episode that was published as firing before a restore. The retained state must

@@ -155,6 +155,10 @@ func TestPostgres(t *testing.T) {
 				Open:   func() (sinks.Sink, error) { return Open(config.Fill(o)) },
 				Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readRows(t, reader, names, table) },
 				Alerts: func() (map[string]sinktest.Alert, error) { return readAlerts(t, reader, names) },
+				Transitions: func() ([]string, error) {
+					ids, _ := reader.Query(t.Context(), "SELECT id FROM "+names.qualified("alerts_history"))
+					return pgx.CollectRows(ids, pgx.RowTo[string]) // also returns the error of Query
+				},
 				Break: func(table sinks.Table) (func() error, error) { // it has no partition yet
 					run(t, reader, names.createStatement(tableOf(&table))+" PARTITION BY RANGE (start)")
 					return func() error {

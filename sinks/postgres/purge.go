@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/internal/pgclient"
 	"signalbox/sinks"
@@ -26,6 +27,9 @@ func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
 	defer conn.Close(ctx)
 
 	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+		if p.Table == sinks.Alerts {
+			return s.forgetAlerts(ctx, tx, p)
+		}
 		if p.Key == nil {
 			return s.reset(ctx, tx, p)
 		}
@@ -77,6 +81,36 @@ func (s *Sink) forget(ctx context.Context, tx pgx.Tx, name string, p sinks.Purge
 
 	_, err = tx.Exec(ctx, "DELETE FROM "+s.qualified(t.name)+" WHERE "+strings.Join(where, " AND "), args...)
 	return err
+}
+
+// forgetAlerts deletes the states and transitions that p.Rules selects.
+func (s *Sink) forgetAlerts(ctx context.Context, tx pgx.Tx, p sinks.Purge) error {
+	var selected []string
+	args := []any{fromMicros(p.Before)}
+	for _, rule := range p.Rules {
+		var key []alert.Label
+		for name, value := range rule.Key {
+			key = append(key, alert.Label{Name: name, Value: value})
+		}
+		args = append(args, sanitizeText(rule.Name), labels(key))
+		selected = append(selected,
+			fmt.Sprintf("(rule_group || '/' || rule = $%d AND labels @> $%d::text::jsonb)", len(args)-1, len(args)))
+	}
+	where := " WHERE _time <= $1 AND (" + strings.Join(selected, " OR ") + ")"
+
+	for _, name := range []string{"alerts", "alerts_history"} {
+		t, err := s.describe(ctx, tx, name)
+		if err != nil {
+			return err
+		}
+		if t == nil || s.checkOurs(t, "rule_group", "episode", timeColumn) != nil {
+			continue
+		}
+		if _, err := tx.Exec(ctx, "DELETE FROM "+s.qualified(name)+where, args...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // reset deletes the old rows of a table of current values that has started empty, except for those in p.Keep.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/sinks"
 )
@@ -57,6 +58,58 @@ func forgetAfterTypeChanges(s *session) {
 		return nil
 	})
 	s.countIs(t, 4)
+}
+
+// forgetAlerts checks that a purge deletes the states and the history of a device's alerts, and nothing else.
+func forgetAlerts(s *session) {
+	p, ok := s.Sink.(sinks.Purger)
+	if !ok {
+		return
+	}
+
+	// onBus returns a transition of the alert id for the bus a1.
+	onBus := func(id string, seq uint64, from, to alert.State) alert.Transition {
+		t := transition("a1", seq, from, to)
+		t.ID = id
+		return t
+	}
+	otherRule := onBus("other", 1, alert.Inactive, alert.Firing)
+	otherRule.Rule = "OfAnotherStream"
+	past := onBus("past", 1, alert.Inactive, alert.Firing)
+	past.Historical = true
+	past.At -= (72 * time.Hour).Microseconds()
+	device := engine.Selector{Name: past.Group + "/" + past.Rule, Key: map[string]string{"bus_id": "läuft a1"}}
+	purge := func() error {
+		return p.Purge(s.ctx, sinks.Purge{Table: sinks.Alerts, UpTo: 2, Before: timeOf(2), Rules: []engine.Selector{device}})
+	}
+
+	s.prepare()
+	s.do(purge) // there are no alerts yet
+	s.write(1, alertBatch(1, onBus("ends", 1, alert.Inactive, alert.Firing), onBus("again", 1, alert.Inactive, alert.Firing),
+		past, otherRule, transition("a12", 1, alert.Inactive, alert.Firing)))
+	s.write(2, alertBatch(2, onBus("ends", 2, alert.Firing, alert.Resolved), onBus("again", 2, alert.Firing, alert.Resolved)))
+	s.write(3, alertBatch(3, onBus("again", 3, alert.Inactive, alert.Firing))) // after the forget
+	s.do(purge)
+	want := map[string]Alert{"other": stored("a1", 1, alert.Firing), "a12": stored("a12", 1, alert.Firing),
+		"again": stored("a1", 3, alert.Firing)}
+	s.alertsAre(want)
+
+	// A deletion hides no later write, and may be repeated.
+	s.write(4, alertBatch(4, onBus("ends", 3, alert.Inactive, alert.Pending)))
+	s.do(purge)
+	want["ends"] = stored("a1", 3, alert.Pending)
+	s.alertsAre(want)
+	if s.target.Transitions == nil {
+		return
+	}
+	s.do(func() error {
+		got, err := s.target.Transitions()
+		slices.Sort(got)
+		if want := []string{"a12", "again", "ends", "other"}; err == nil && !slices.Equal(got, want) {
+			err = fmt.Errorf("the history has transitions of %q, want %q", got, want)
+		}
+		return err
+	})
 }
 
 // forgetAfterRestore checks that a purge finds the rows of a lost log by their time. The rows are from entry 50 of a

@@ -28,6 +28,7 @@ func Checks() []Check {
 		{Name: "a changed retention blocks no row", Rows: true, steps: changedRetention, needs: countsRows},
 		{Name: "forget after a type change and its undo", Rows: true, steps: forgetAfterTypeChanges, needs: countsRows},
 		{Name: "forget after a restore", Rows: true, steps: forgetAfterRestore, needs: countsRows},
+		{Name: "forget deletes the alerts of one device", Alerts: true, steps: forgetAlerts, needs: countsRows},
 		{Name: "resent rows fill a gap and yield to later changes", Rows: true, steps: resentRows, needs: countsRows},
 		{Name: "rows of a backup yield to the lost log", Rows: true, steps: resentAfterRestore, needs: countsRows},
 		{Name: "older changes yield to early rows", Rows: true, steps: earlyRows, needs: countsRows},

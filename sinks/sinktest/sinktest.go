@@ -44,6 +44,8 @@ type Target struct {
 	Rows func(t sinks.Table) (map[[16]byte]Row, error)
 	// Alerts reads the current alert states. It is nil if the sink does not keep alerts.
 	Alerts func() (map[string]Alert, error)
+	// Transitions returns the alert ID of each stored transition. It is nil if the sink keeps no history of alerts.
+	Transitions func() ([]string, error)
 	// Retained takes the place of Rows for a sink that keeps only the last message per entity.
 	Retained func(t sinks.Table) (map[[16]byte]Row, error)
 

@@ -158,7 +158,8 @@ func selectAlerts(ctx context.Context, db *sql.DB, q alert.HistoryQuery) error {
 
 func alertQuery(q alert.HistoryQuery) (query string, args []any) {
 	query = `SELECT id, seq, historical, rule_group, rule, from_state, to_state, value, reason,
-at, episode, coalesce(_started, episode), labels, annotations, coalesce(nullif(_incident, ''), '{}') FROM alerts_history`
+at, episode, coalesce(_started, episode), labels, annotations, coalesce(nullif(_incident, ''), '{}'), _index
+FROM alerts_history`
 
 	filter, args := alertFilter(q)
 	// Find the keys in the covering index first. Otherwise SQLite would fetch each row of this WITHOUT ROWID table
@@ -213,7 +214,7 @@ func scanAlert(rows *sql.Rows, q alert.HistoryQuery) (t alert.Transition, err er
 	var at, episode, started string
 	var labels, annotations, incident []byte
 	err = rows.Scan(&t.ID, &t.Seq, &t.Historical, &t.Group, &t.Rule, &t.From, &t.To, &t.Value, &t.Reason,
-		&at, &episode, &started, &labels, &annotations, &incident)
+		&at, &episode, &started, &labels, &annotations, &incident, &t.Index)
 	if err != nil {
 		return t, err
 	}

@@ -258,26 +258,33 @@ func (a *application) expectTables(after string, only ...string) {
 // expectRetained waits until a new subscriber gets exactly these topics and payloads, in sorted order.
 func (a *application) expectRetained(filter string, want ...string) {
 	eventually(a.t, "the retained messages of "+filter, func(ctx context.Context) error {
-		c, messages := a.connect(), make(chan paho.Message, 1000)
-		defer c.Disconnect(0)
-		await(a.t, c.SubscribeMultiple(map[string]byte{filter: 0, "end": 0}, func(_ paho.Client, m paho.Message) {
-			messages <- m
-		}))
-		await(a.t, c.Publish("end", 1, false, ""))
-		var got []string
-		for ended := false; !ended; {
-			select {
-			case m := <-messages:
-				if ended = m.Topic() == "end"; m.Retained() {
-					got = append(got, m.Topic()+" "+string(m.Payload()))
-				}
-			case <-ctx.Done():
-				return ctx.Err()
-			}
+		got, err := a.retained(ctx, filter)
+		if err == nil && !slices.Equal(got, want) {
+			err = fmt.Errorf("got %q, want %q", got, want)
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
-			return fmt.Errorf("got %q, want %q", got, want)
-		}
-		return nil
+		return err
 	})
+}
+
+// retained returns the retained messages of a filter as "TOPIC PAYLOAD", sorted.
+func (a *application) retained(ctx context.Context, filter string) (got []string, err error) {
+	c, messages := a.connect(), make(chan paho.Message, 1000)
+	defer c.Disconnect(0)
+	await(a.t, c.SubscribeMultiple(map[string]byte{filter: 0, "end": 0}, func(_ paho.Client, m paho.Message) {
+		messages <- m
+	}))
+	await(a.t, c.Publish("end", 1, false, ""))
+
+	for ended := false; !ended; {
+		select {
+		case m := <-messages:
+			if ended = m.Topic() == "end"; m.Retained() {
+				got = append(got, m.Topic()+" "+string(m.Payload()))
+			}
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	slices.Sort(got)
+	return got, nil
 }

@@ -1,5 +1,6 @@
-// Package purge deletes rows from an external database that ordinary deletions do not reach. These are the old rows of
-// a forgotten device, and the former rows of a table of current values that has started empty again (a reset).
+// Package purge deletes rows from an external database that ordinary deletions do not reach. These are the old rows and
+// the alerts of a forgotten device, and the former rows of a table of current values that has started empty again (a
+// reset).
 //
 // It runs beside delivery, so a long scan or a missing privilege delays no result. Each node records its progress in a
 // local file. Purging is idempotent, and a new leader repeats what it has not done itself.
@@ -89,6 +90,9 @@ type progress struct {
 	Began     map[string]string `json:"began"`             // the last handled value of Worker.began, by table
 	Rewound   uint64            `json:"rewound,omitempty"` // the last result of Worker.Rewound
 	Resets    map[string]reset  `json:"resets,omitempty"`  // the last reset of each table
+
+	// Alerts says that Forgotten also holds for alerts. Releases before 0.10.0 purged only rows.
+	Alerts bool `json:"alerts"`
 }
 
 // reset records the purge of a table that started empty, so that it can be repeated if the database loses writes. A
@@ -171,6 +175,10 @@ func (w *Worker) step(ctx context.Context) (err error) {
 		w.done.Resets = map[string]reset{}
 		text, _ := os.ReadFile(w.Path) // without the file, all tombstones are applied again
 		_ = json.Unmarshal(text, &w.done)
+		if !w.done.Alerts {
+			w.done.Alerts = true
+			w.done.Forgotten = 0
+		}
 	}
 
 	// A database that has lost writes may be back at a state from before any purge, so all purges are repeated.
@@ -274,8 +282,8 @@ func (w *Worker) forget(ctx context.Context) (failed error) {
 	return failed
 }
 
-// forgetDevice purges a device from all tables of its tombstone. It continues after a table has failed, and returns the
-// first error.
+// forgetDevice purges a device from all tables of its tombstone, and from the alerts. It continues after a table has
+// failed, and returns the first error.
 func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed error) {
 	for _, rows := range t.Tables {
 		if len(rows.Key) == 0 {
@@ -295,7 +303,23 @@ func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed er
 			}
 		}
 	}
-	return failed
+	return cmp.Or(failed, w.forgetAlerts(ctx, t))
+}
+
+// forgetAlerts purges the alerts of a tombstone.
+func (w *Worker) forgetAlerts(ctx context.Context, t sinks.Tombstone) error {
+	if len(t.Rules) == 0 {
+		return nil
+	}
+	if err := w.mayScan(ctx, "alerts", &w.skippedForgets); err != nil {
+		return err
+	}
+
+	alerts := sinks.Purge{Table: sinks.Alerts, UpTo: t.Index, Before: t.Time, Rules: t.Rules, Round: w.done.Rewound}
+	if err := w.Sink.Purge(ctx, alerts); err != nil {
+		return fmt.Errorf("forget in alerts: %w", err)
+	}
+	return nil
 }
 
 func (w *Worker) save() error {

@@ -3,6 +3,7 @@ package purge
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -62,6 +63,24 @@ func TestAPurgeWaitsForDeliveryAndIsRetriedUntilItSucceeds(t *testing.T) {
 		t.Error("the sink did not get the types of the key")
 	}
 	step(20)
+}
+
+// The progress file of 0.9.0 does not cover alerts.
+func TestAlertsOfDevicesThatWereForgottenEarlierArePurged(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "progress")
+	if err := os.WriteFile(path, []byte(`{"forgotten":20,"began":{"now":"first"}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	device := engine.Selector{Name: "fleet/Full", Key: map[string]string{"bus": "7"}}
+	c := &cluster{began: "first", tombstones: []sinks.Tombstone{{Index: 20, Rules: []engine.Selector{device}}}}
+
+	for range 2 { // the second time after a restart
+		w := &Worker{Sink: c, State: c, Path: path, Current: func() bool { return true },
+			Delivered: func(uint64) bool { return true }}
+		if err := w.step(t.Context()); err != nil || !slices.Equal(c.purged, []string{sinks.Alerts}) {
+			t.Errorf("purged %q, want the alerts once: %v", c.purged, err)
+		}
+	}
 }
 
 func TestAResetDeletesOnlyCurrentValues(t *testing.T) {
