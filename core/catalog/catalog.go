@@ -188,8 +188,9 @@ func (c *Catalog) Apply(ctx context.Context, r Request) (a Answer, err error) {
 	return a, explainFailedPolls(failed, a.Steps, err)
 }
 
-// applyUntilCurrent calls apply, and retries if a concurrent change has made the plan outdated. A request with a Base
-// is not retried.
+// applyUntilCurrent calls apply, and retries if a concurrent change has made the plan outdated. That also happens
+// while the declarations stay the same, for example when another job displaces the backfill. Once they have changed,
+// each attempt of a request with a Base fails at planning.
 func (c *Catalog) applyUntilCurrent(ctx context.Context, change ddl.Change, rows []Rows, r *Request) (Answer, error) {
 	sent := map[string]fsm.Upload{}
 	var ahead declaredAhead
@@ -205,7 +206,7 @@ func (c *Catalog) applyUntilCurrent(ctx context.Context, change ddl.Change, rows
 		}
 
 		switch {
-		case r.Base != 0 || !errors.Is(err, ddl.ErrOutdated):
+		case !errors.Is(err, ddl.ErrOutdated), try == maxTries && r.Base != 0:
 			return a, ahead.explain(err)
 		case try == maxTries:
 			return a, errcode.Errorf(errcode.Unavailable, "%w, %d times: others apply at the same time; try again", err, maxTries)

@@ -61,7 +61,10 @@ func (c *Catalog) declareAhead(ctx context.Context, change *ddl.Change, files []
 		return nil
 	}
 
-	p, b, err := c.planChange(ctx, *change, r.From)
+	// Plan on any version, because an edit of an awaited table has its own error.
+	onAnyVersion := *change
+	onAnyVersion.Base = 0
+	p, b, err := c.planChange(ctx, onAnyVersion, r.From)
 	if err != nil {
 		return err
 	}
@@ -74,6 +77,10 @@ func (c *Catalog) declareAhead(ctx context.Context, change *ddl.Change, files []
 			return errcode.Errorf(errcode.Conflict, "%s was changed or dropped while this apply waited for its first "+
 				"poll, so the rest was not applied: check that your files are current, and apply again", name)
 		}
+	}
+
+	if change.Base != 0 && change.Base != p.Version {
+		return ddl.ErrOutdated
 	}
 
 	// Collect the declarations to commit first.
