@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -56,7 +55,7 @@ func applyCommand() *cobra.Command {
 	f.StringVar(&a.Set, "set", "", "name of this set of files: --prune drops only what was applied under the same name")
 	f.StringArrayVar(&a.Upgrade, "upgrade", nil,
 		"recompute this table of an earlier release if it can lose rows; needs no files (repeatable)")
-	f.BoolVar(&a.yes, "yes", false, "do not ask before something is dropped or loses its state; --prune in a script needs it")
+	f.BoolVar(&a.yes, "yes", false, "confirm that something is dropped or loses its state; without a terminal, a loss needs it")
 	f.BoolVar(&a.refuseLoss, "refuse-loss", false, "change nothing and exit with status 4 if the plan loses data or state")
 
 	return clientCommand(c, func(c *cobra.Command, core *admin.Client, args []string) (err error) {
@@ -124,52 +123,68 @@ type applyRun struct {
 	errOut     io.Writer
 }
 
-// run applies the files. If the user has confirmed a plan, it is applied only to the catalog version that it was made
-// for. After a concurrent change, run plans and asks again.
+// run applies the files. Without --yes it plans first, and applies the plan only to the catalog version that it was
+// made for, so that a concurrent change cannot add a loss. After such a change, it plans and checks again.
 func (a *applyRun) run(ctx context.Context) error {
-	// tried is the catalog version of the last conflict. A second conflict on the same version has another cause than a
-	// concurrent change, so it is not retried.
-	var tried uint64
+	r := a.Request
+	changesNothing := a.DryRun || a.Preview != ""
+	needsPlan := a.refuseLoss || (!a.yes && !changesNothing)
+
+	var outdated error // the error of the previous attempt
 	for {
-		version, err := a.confirmPlan(ctx)
-		if err != nil {
-			return err
+		confirmed := false
+		if needsPlan {
+			plan, err := a.plan(ctx)
+			switch {
+			case err != nil:
+				return err
+			case outdated != nil && plan.Version == r.Base:
+				return outdated // the node has already retried on this version
+			case outdated != nil:
+				fmt.Fprintln(a.out, "Somebody else changed the pipeline meanwhile. Now the plan is:")
+			}
+
+			if confirmed, err = a.confirmLosses(plan); err != nil {
+				return err
+			}
+			r.Base = plan.Version
 		}
 
-		r := a.Request
-		r.Base = version
 		stop := a.followProgress(ctx)
 		done, err := a.core.Apply(ctx, r)
 		stop()
 
-		switch {
-		case version != 0 && version != tried && errcode.Of(err) == errcode.Conflict:
-			tried = version
-			fmt.Fprintln(a.out, "Somebody else changed the pipeline meanwhile. Now the plan is:")
+		// Other conflicts have the same code, and are for the user to resolve.
+		if r.Base != 0 && errcode.Of(err) == errcode.Conflict && strings.Contains(err.Error(), ddl.ErrOutdated.Error()) {
+			outdated = err
 			continue
-		case err != nil:
-			return err
-		case version == 0, a.refuseLoss, slices.ContainsFunc(done.Steps, func(s ddl.Step) bool { return s.Warning != "" }):
-			// Show the steps that were applied, unless the user has just confirmed them and they have no warning.
-			a.show(done)
 		}
+		if err == nil {
+			a.report(done, confirmed)
+		}
+		return err
+	}
+}
 
-		switch {
-		case done.Preview != nil:
-			printPreview(a.out, done.Preview)
-			fmt.Fprintln(a.out, "nothing was changed (preview)")
-		case a.DryRun:
-			fmt.Fprintln(a.out, "nothing was changed (dry run)")
-		case done.Index > 0:
-			fmt.Fprintf(a.out, "applied at log index %d\n", done.Index)
-			a.warnOfLosses(done.Steps)
-			for _, s := range done.Steps {
-				if s.Kind == ddl.KindReceiver && (s.Effect == ddl.IsNew || s.Effect == ddl.Changed) {
-					fmt.Fprintf(a.out, "send a test: signalbox receivers test %q\n", s.Name)
-				}
+// report prints what a request has done. It omits steps that the user has just confirmed, unless one has a warning.
+func (a *applyRun) report(done *catalog.Answer, confirmed bool) {
+	if !confirmed || slices.ContainsFunc(done.Steps, func(s ddl.Step) bool { return s.Warning != "" }) {
+		a.show(done)
+	}
+
+	switch {
+	case done.Preview != nil:
+		printPreview(a.out, done.Preview)
+		fmt.Fprintln(a.out, "nothing was changed (preview)")
+	case a.DryRun:
+		fmt.Fprintln(a.out, "nothing was changed (dry run)")
+	case done.Index > 0:
+		fmt.Fprintf(a.out, "applied at log index %d\n", done.Index)
+		for _, s := range done.Steps {
+			if s.Kind == ddl.KindReceiver && (s.Effect == ddl.IsNew || s.Effect == ddl.Changed) {
+				fmt.Fprintf(a.out, "send a test: signalbox receivers test %q\n", s.Name)
 			}
 		}
-		return nil
 	}
 }
 
@@ -216,40 +231,6 @@ func progressText(l *catalog.Learning) string {
 		return what + " on " + l.Node
 	}
 	return fmt.Sprintf("%s from history: %d %%, at %s, %d readings", what, l.Percent, l.At, l.Readings)
-}
-
-// confirmPlan shows the plan and asks for confirmation if it loses data or state. It returns the catalog version of the
-// confirmed plan, or 0 if no confirmation was needed. With --refuse-loss it returns the result of requireNoLoss instead.
-//
-// Without a terminal, only --prune needs confirmation, by --yes: a file that was forgotten would drop everything that
-// it declares.
-func (a *applyRun) confirmPlan(ctx context.Context) (version uint64, err error) {
-	if a.refuseLoss {
-		return a.requireNoLoss(ctx)
-	}
-	changesNothing := a.DryRun || a.Preview != ""
-	unattended := !a.interactive && !a.Prune
-	if changesNothing || a.yes || unattended {
-		return 0, nil
-	}
-
-	r := a.Request
-	r.DryRun = true
-	plan, err := a.core.Apply(ctx, r)
-	needsConfirmation := func(s ddl.Step) bool { return s.Loses() && (a.interactive || s.Effect == ddl.IsDropped) }
-	if err != nil || !slices.ContainsFunc(plan.Steps, needsConfirmation) {
-		return 0, err
-	}
-
-	a.show(plan)
-	if !a.interactive {
-		return 0, errcode.Errorf(errcode.Invalid, "nothing was changed: --prune would drop what is not in these files, "+
-			"and there is no terminal to confirm it. If the plan is right, repeat the command with --yes")
-	}
-	if !a.promptToApply() {
-		return 0, errors.New("nothing was changed")
-	}
-	return plan.Version, nil
 }
 
 func (a *applyRun) show(plan *catalog.Answer) {

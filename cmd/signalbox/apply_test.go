@@ -162,10 +162,10 @@ func TestDropAndComeBack(t *testing.T) {
 	u.fails("apply drop.sql", "bus is read by route_load, alert g/Full", "DROP STREAM bus CASCADE")
 	u.write("drop.sql", "DROP STREAM bus CASCADE;")
 	u.runs("check drop.sql", "no errors")
-	u.runs("apply drop.sql", "- g/Full alert dropped", "- route_load streaming table dropped", "- bus stream dropped")
+	u.runs("apply --yes drop.sql", "- g/Full alert dropped", "- route_load streaming table dropped", "- bus stream dropped")
 	u.runs("apply drop.sql", "not there")
 	u.runs("apply p.sql rules.yaml", "+ bus stream new")
-	if out, failure := command(t, "apply", "DROP ALERT g/Full"); !strings.Contains(out, "dropped") { // SQL needs no file
+	if out, failure := command(t, "apply", "--yes", "DROP ALERT g/Full"); !strings.Contains(out, "dropped") { // SQL needs no file
 		t.Error(out, failure)
 	}
 	u.runs("apply rules.yaml", "+ g alert group new: 1 rule")
@@ -201,7 +201,7 @@ func TestColumnsChangeUnderTheirReaders(t *testing.T) {
 		u.fails("apply "+dry+"p.sql", "the alert g/Full would not work any more", "change it in the same step")
 	}
 	u.write("rules.yaml", strings.ReplaceAll(busFull, "passengers", "riders"))
-	u.runs("apply rules.yaml p.sql", "~ bus stream changes: adds riders BIGINT, drops passengers", "~ g/Full alert changes")
+	u.runs("apply --yes rules.yaml p.sql", "~ bus stream changes: adds riders BIGINT, drops passengers", "~ g/Full alert changes")
 }
 
 // Options and delays change without losing anything; what loses its state is named with the reason, in the words of the SQL.
@@ -218,7 +218,7 @@ func TestStateBelongsToTheMeaning(t *testing.T) {
 	u.reads(20, 0)
 	u.rows("SELECT p FROM route_load", "10")
 	u.write("p.sql", busSchema+strings.Replace(busLoad, "'10 seconds'", "'30 seconds'", 1)+now)
-	u.runs("apply p.sql", "! route_load streaming table starts empty: the window changed from 10 seconds to 30 seconds; has results of windows that begin after 2023-11-14 22:13:40 UTC")
+	u.runs("apply --yes p.sql", "! route_load streaming table starts empty: the window changed from 10 seconds to 30 seconds; has results of windows that begin after 2023-11-14 22:13:40 UTC")
 	u.reads(21, 5)
 	u.reads(42, 7)
 	u.reads(100, 0)
@@ -261,7 +261,7 @@ func TestPruneWithEmptyFiles(t *testing.T) {
 	u.runs("apply --prune --set depot-north empty.sql") // nothing was applied under that name
 	u.write("empty.sql", "DROP STREAM bus CASCADE;")
 	u.fails("apply --prune empty.sql", "these files declare nothing", "routes") // it names bus, and not the others
-	u.runs("apply empty.sql", "- bus stream dropped")
+	u.runs("apply --yes empty.sql", "- bus stream dropped")
 	u.write("empty.sql", "DROP TABLE routes;")
 	u.runs("apply --prune --yes empty.sql", "- routes static table dropped")
 }
@@ -304,7 +304,7 @@ func TestDeclarationsOfAnotherSet(t *testing.T) {
 		"~ g/Full alert changes: expr; moves from set ops to set depot", "1 unchanged")
 	owners("bus:depot route_load:ops g/Full:depot")
 	u.write("p.sql", strings.Replace(busSchema, "passengers BIGINT", "passengers DOUBLE", 1)+busLoad+"-- checked")
-	u.runs("apply --set depot p.sql", "! route_load streaming table starts empty") // because of what it reads
+	u.runs("apply --yes --set depot p.sql", "! route_load streaming table starts empty") // because of what it reads
 	owners("bus:depot route_load:ops g/Full:depot")
 	u.write("p.sql", strings.Replace(busLoad, "2 SECONDS", "5 SECONDS", 1))
 	u.runs("apply p.sql", "~ route_load streaming table keeps its state: moves from set ops to no set")
@@ -327,7 +327,7 @@ func TestReadersOfATableThatStartsEmpty(t *testing.T) {
 		t.Error(out)
 	}
 	u.write("p.sql", "DROP STREAMING TABLE route_load;"+busSchema+busLoad+hour+day)
-	u.runs("apply p.sql", "! route_load", want+"hour, day")
+	u.runs("apply --yes p.sql", "! route_load", want+"hour, day")
 }
 
 // One checker stands behind check, --dry-run and apply.

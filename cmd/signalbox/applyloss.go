@@ -2,9 +2,10 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"strings"
 
+	"signalbox/core/catalog"
 	"signalbox/engine/ddl"
 	"signalbox/internal/errcode"
 )
@@ -20,29 +21,32 @@ func losses(steps []ddl.Step) string {
 	return strings.Join(names, ", ")
 }
 
-// requireNoLoss plans the change and refuses it if it loses data or state. Otherwise it returns the catalog version
-// that was checked.
-func (a *applyRun) requireNoLoss(ctx context.Context) (version uint64, err error) {
+// plan asks what the request would do.
+func (a *applyRun) plan(ctx context.Context) (*catalog.Answer, error) {
 	r := a.Request
 	r.DryRun = true
 	r.Preview = ""
-	plan, err := a.core.Apply(ctx, r)
-	if err != nil {
-		return 0, err
-	}
-
-	if names := losses(plan.Steps); names != "" {
-		a.show(plan)
-		return 0, errcode.Errorf(errcode.Conflict, "nothing was changed: the plan loses data or state of %s. "+
-			"If that is intended, replace --refuse-loss with --yes", names)
-	}
-	return plan.Version, nil
+	return a.core.Apply(ctx, r)
 }
 
-// warnOfLosses reports applied losses that nobody has confirmed.
-func (a *applyRun) warnOfLosses(steps []ddl.Step) {
-	if names := losses(steps); names != "" && !a.interactive && !a.yes {
-		fmt.Fprintf(a.errOut, "warning: this change discarded data or state of %s. "+
-			"Pass --refuse-loss to refuse such a loss, or --yes to confirm it\n", names)
+// confirmLosses shows a plan that loses data or state, and returns an error unless the user confirms it on a terminal.
+// confirmed is false for a plan without a loss, which is not shown.
+func (a *applyRun) confirmLosses(plan *catalog.Answer) (confirmed bool, err error) {
+	names := losses(plan.Steps)
+	if names == "" {
+		return false, nil
 	}
+
+	a.show(plan)
+	switch {
+	case a.refuseLoss:
+		return false, errcode.Errorf(errcode.Conflict, "nothing was changed: the plan loses data or state of %s. "+
+			"If that is intended, replace --refuse-loss with --yes", names)
+	case !a.interactive:
+		return false, errcode.Errorf(errcode.Invalid, "nothing was changed: the plan loses data or state of %s, "+
+			"and there is no terminal to confirm it. If that is intended, repeat the command with --yes", names)
+	case !a.promptToApply():
+		return false, errors.New("nothing was changed")
+	}
+	return true, nil
 }

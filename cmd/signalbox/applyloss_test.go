@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestScriptsCanRefuseLosses(t *testing.T) {
+func TestScriptsApplyALossOnlyWithYes(t *testing.T) {
 	u := newUser(t)
 	u.write("a.sql", busSchema+busLoad)
 	u.runs("apply --refuse-loss a.sql", "+ route_load", "applied")
@@ -17,9 +17,11 @@ func TestScriptsCanRefuseLosses(t *testing.T) {
 		u.fails("apply --refuse-loss b.sql "+flags, "! route_load", "loses data or state of route_load")
 	}
 	u.fails("apply --refuse-loss --prune --yes a.sql", "loses data or state of g/Full")
+	u.fails("apply b.sql", "! route_load", "loses data or state of route_load", "--yes")
+	u.write("drop.sql", "DROP ALERT g/Full")
+	u.fails("apply drop.sql", "loses data or state of g/Full", "--yes")
+	u.runs("apply --dry-run b.sql", "! route_load", "dry run")
 	u.runs("diff a.sql rules.yaml", "3 unchanged")
-	u.runs("apply b.sql", "applied", "warning: this change discarded data or state of route_load")
-	if out := u.runs("apply --yes a.sql", "applied"); strings.Contains(out, "discarded") {
-		t.Errorf("a confirmed loss gets a warning: %s", out)
-	}
+
+	u.runs("apply --yes b.sql", "! route_load", "applied")
 }

@@ -40,7 +40,7 @@ func importCommand() *cobra.Command {
 	var o importRun
 	f := c.Flags()
 	f.BoolVar(&o.dryRun, "dry-run", false, "read the files and show the warnings, but change nothing")
-	f.BoolVar(&o.yes, "yes", false, "do not ask for confirmation after a warning")
+	f.BoolVar(&o.yes, "yes", false, "continue after warnings; without a terminal, a conflict with history needs it")
 	f.BoolVar(&o.again, "again", false, "repeat a finished import, for example after raising the retention")
 	f.BoolVar(&o.refuseConflicts, "refuse-conflicts", false, "change nothing if the files contradict history or have forgotten devices")
 	f.StringVar(&o.TimeZone, "time-zone", "", "zone of times that name none: Europe/Berlin, -08:00 (default UTC)")
@@ -150,6 +150,10 @@ func (o *importRun) run(ctx context.Context, a *applyRun, m *importer.Import) er
 	if o.dryRun {
 		fmt.Fprintln(a.out, "nothing was changed (dry run)")
 		return nil
+	}
+	if len(conflicts) > 0 && !a.interactive && !o.yes {
+		return errcode.Errorf(errcode.Invalid, "nothing was changed: the files conflict with history, and there is no "+
+			"terminal to confirm it. Resolve the warnings, or repeat the command with --yes")
 	}
 	hasWarnings := len(plan.Warnings)+len(warnings) > 0
 	if ask := hasWarnings && a.interactive && !o.yes; ask && !a.promptToApply() {

@@ -23,11 +23,13 @@ func TestImportReportsWhatItWouldGetWrong(t *testing.T) {
 	u.runs("import meter wider.csv", "note: the files complete 1 stored reading", "2 readings added")
 	u.write("other.csv", "time,device,kwh\n2024-05-01,a,5\n")
 	u.runs("import meter other.csv --dry-run", "warning: history has other values")
-	u.fails("import meter other.csv --refuse-conflicts", "nothing was changed")
+	u.fails("import meter other.csv", "nothing was changed", "--yes")
+	u.fails("import meter other.csv --refuse-conflicts --yes", "nothing was changed")
 	u.csv("SELECT sum(kwh) FROM meter", "4")
-	u.runs("import meter other.csv", "1 reading added")
+	u.runs("import meter other.csv --yes", "1 reading added")
 	u.runs("forget meter b --yes")
 	u.runs("import meter a.csv --again --dry-run", "warning: the files would bring back forgotten devices: b")
+	u.fails("import meter a.csv --again", "forgotten devices: b", "nothing was changed", "--yes")
 }
 
 func TestImportWarnsOfReadingsDatedByAnotherClock(t *testing.T) {

@@ -57,7 +57,7 @@ func TestSplitReadingsAreRepairedByForgetAndImport(t *testing.T) {
 	u.writeMeter("narrow.csv", 24, "", "")
 	u.writeMeter("wide.csv", 24, ",volts", ",230")
 	u.runs("import m narrow.csv")
-	u.runs("import m wide.csv", "until all nodes are upgraded", "24 readings added")
+	u.runs("import m wide.csv --yes", "until all nodes are upgraded", "24 readings added")
 	u.runs("forget m a --yes --from 2024-01-01 --to " + time.Now().UTC().Format(time.DateOnly))
 	u.runs("import m wide.csv --again", "24 readings added")
 	u.csv("SELECT count(*), sum(kwh) FROM used", "24,230")

@@ -146,7 +146,7 @@ func TestRegionsOnSpark(t *testing.T) {
 	})
 
 	driver.Kill()
-	north.apply(north.write("pipeline.sql", addedColumns.Replace(bus.Pipeline)))
+	north.apply("--yes", north.write("pipeline.sql", addedColumns.Replace(bus.Pipeline)))
 	mustRun(t, "signalbox", "spark", "--stream", job, "--core", north.urls())
 	send(north, busReading{now(), "n1", "R2", busCapacity}, busReading{first.Add(-23 * time.Hour), "n2", "R2", 9})
 	driver.Launch()

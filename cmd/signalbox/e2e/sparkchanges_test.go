@@ -42,7 +42,7 @@ func TestChangesOnSpark(t *testing.T) {
 	generate(program(t, "signalbox"), "upgraded.py")
 	edit := strings.NewReplacer("/* peaks */", ", site", "/* bills */", "WHERE site <> 'lab'", "1 hour", "4 hours",
 		"/* latest */", ", count(*) AS n")
-	c.apply(c.write("meter.sql", edit.Replace(meterPipeline)), c.write("prices.csv", "site,cents\nmill,2\nfarm,2\n"))
+	c.apply("--yes", c.write("meter.sql", edit.Replace(meterPipeline)), c.write("prices.csv", "site,cents\nmill,2\nfarm,2\n"))
 	generate(program(t, "signalbox"), "edited.py")
 	if job, err := os.ReadFile(dir + "/edited.py"); err != nil || !strings.Contains(string(job), "read by nothing") {
 		t.Errorf("the job lacks a small static table that a program may query, or %v", err)
