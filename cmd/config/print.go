@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"signalbox/internal/lists"
 	"signalbox/internal/quantity"
 )
 
@@ -44,30 +45,37 @@ func printSection(w io.Writer, v reflect.Value, indent string) {
 
 // render formats the value of a key as YAML. It hides secrets, and leaves a list of sections to printSection.
 func render(k key) string {
-	v := k.value
+	isEmpty := k.value.IsZero() || (k.value.Kind() == reflect.Map && k.value.Len() == 0)
 	switch {
-	case k.field.Tag.Get("secret") == "true" && !v.IsZero():
+	case k.field.Tag.Get("secret") == "true" && !isEmpty:
 		return "(set)"
-	case v.Kind() == reflect.String:
-		return fmt.Sprintf("%q", v.String())
-	case isList(v):
+	case isList(k.value):
 		return ""
-	case v.Kind() == reflect.Slice:
-		parts := make([]string, v.Len())
-		for i := range parts {
-			parts[i] = fmt.Sprint(v.Index(i))
-			if !v.Index(i).CanFloat() {
-				parts[i] = fmt.Sprintf("%q", parts[i])
-			}
+	}
+	return oneLine(k.value)
+}
+
+// oneLine formats a value in YAML's flow style.
+func oneLine(v reflect.Value) string {
+	var parts []string
+	switch v.Kind() {
+	case reflect.Pointer:
+		if v.IsNil() {
+			return "null"
+		}
+		return oneLine(v.Elem())
+	case reflect.String:
+		return strconv.Quote(v.String())
+	case reflect.Slice:
+		for _, item := range v.Seq2() {
+			parts = append(parts, oneLine(item))
 		}
 		return "[" + strings.Join(parts, ", ") + "]"
-	case v.Kind() == reflect.Map:
-		names := v.MapKeys()
-		lists.Sort(names, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
-		parts := make([]string, len(names))
-		for i, name := range names {
-			parts[i] = fmt.Sprintf("%s: %q", name, fmt.Sprint(v.MapIndex(name)))
+	case reflect.Map:
+		for name, value := range v.Seq2() {
+			parts = append(parts, oneLine(name)+": "+oneLine(value))
 		}
+		slices.Sort(parts)
 		return "{" + strings.Join(parts, ", ") + "}"
 	}
 	return fmt.Sprint(v)

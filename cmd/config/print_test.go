@@ -1,0 +1,42 @@
+package config
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestPrintedSettingsLoadAgain(t *testing.T) {
+	type optional struct {
+		FirstPage *bool          `yaml:"first_page"`
+		Wait      *time.Duration `yaml:"wait"`
+		Name      *string        `yaml:"name"`
+		Limit     *int           `yaml:"limit"`
+	}
+	type settings struct {
+		Sample  sample              `yaml:",inline"`
+		Sources []optional          `yaml:"sources"`
+		Factors map[string]*float64 `yaml:"factors"`
+	}
+
+	var want, got settings
+	const text = `
+peers: [a, "b, c"]
+labels: {"a: b": "#1"}
+factors: {half: 0.5, none: null}
+sources:
+  - {first_page: true, wait: 90s, name: "null", limit: 7}
+  - {first_page: false, wait: 0s, name: "", limit: 0}
+  - {}
+`
+	if err := Load(&want, Source{File: write(t, text)}); err != nil {
+		t.Fatal(err)
+	}
+
+	var printed strings.Builder
+	Print(&printed, &want)
+	if err := Load(&got, Source{File: write(t, printed.String())}); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("other settings or an error (%v) from:\n%s", err, &printed)
+	}
+}
