@@ -123,7 +123,7 @@ func TestPositionsWithoutMessagesAreStored(t *testing.T) {
 			return pushed{source.NewQueue(c.Called())}, env.Save(map[string]string{"start": c.URL[len(c.URL)-1:]})
 		}, "kafka://h?k=1", "kafka://h?k=2").closeAll()
 	}
-	if want := "kafka://h?k=xxxxx=1, kafka://h?k=xxxxx #2=2, "; !strings.HasSuffix(found, want) {
+	if want := "kafka://h=1, kafka://h #2=2, "; !strings.HasSuffix(found, want) {
 		t.Errorf("found %q, want %q after the restart", found, want)
 	}
 }

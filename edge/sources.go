@@ -27,7 +27,7 @@ func (in *intake) openSources(kinds source.Kinds) error {
 	names := map[string]bool{}
 	for i, c := range in.cfg.Sources {
 		env := in.sourceEnv(c.StorageKey())
-		if names[c.Called()] { // the addresses differ only in what is redacted
+		if names[c.Called()] { // the addresses differ only in what is concealed
 			c.Name = fmt.Sprintf("%s #%d", c.Called(), i+1)
 		}
 		names[c.Called()] = true

@@ -160,7 +160,7 @@ func (e *Engine) newQueryCatalog(d Dialect) (c queryCatalog, err error) {
 		d.Parse = sql.ParseSelect
 	}
 
-	c = queryCatalog{e: e, cat: e.cat, parse: d.Parse, dialectTables: d.Tables, resolved: new([]string)}
+	c = queryCatalog{e: e, cat: e.cat, parse: d.Parse, dialectTables: d.Tables, restriction: d.Restriction, resolved: new([]string)}
 	if !d.Restriction.IsZero() {
 		c.access, err = scope.Resolve(d.Restriction, e.cat.Catalog, e.cat.scopes())
 	}

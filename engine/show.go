@@ -28,7 +28,7 @@ var declarationsSchema = &column.Schema{Name: DeclarationsTable, Time: -1, Field
 
 // declarations returns the rows of DeclarationsTable: the relations in dependency order, then the rules, and last the
 // documents, which include the functions.
-func (e *Engine) declarations() *column.Batch {
+func (e *Engine) declarations(caller Restriction) *column.Batch {
 	b := column.NewBatch(declarationsSchema, len(e.cat.list))
 	for _, r := range e.cat.list {
 		expanded := column.NullDatum
@@ -50,6 +50,7 @@ func (e *Engine) declarations() *column.Batch {
 	}
 
 	for _, d := range e.cat.Documents {
+		d = caller.Document(d)
 		b.AppendRow(column.Str(string(d.Kind)), column.Str(d.Name), column.Str(d.Set), column.Str(d.Text),
 			column.NullDatum, column.NullDatum)
 	}

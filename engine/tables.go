@@ -24,7 +24,8 @@ type queryCatalog struct {
 	cat           *catalog
 	parse         func(text string) (*sql.Query, error)
 	dialectTables []SystemTable // Dialect.Tables
-	access        *Access       // nil if nothing is restricted
+	restriction   Restriction
+	access        *Access // nil if nothing is restricted
 	// resolved collects the lower-case names of the tables that the analyser has looked up and found.
 	resolved *[]string
 }
@@ -142,7 +143,7 @@ func (c queryCatalog) globalTables() (list []table) {
 		return lazyRows(a.Table), nil
 	})
 	add(DeclarationsTable, private, declarationsSchema,
-		func(*View) (viewTable, error) { return fixedRows(c.e.declarations()), nil })
+		func(*View) (viewTable, error) { return fixedRows(c.e.declarations(c.restriction)), nil })
 	return list
 }
 

@@ -14,11 +14,13 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core/catalog"
 	"signalbox/core/client/admin"
+	"signalbox/core/notify"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
 	"signalbox/engine/sql"
 	"signalbox/internal/atomicfile"
+	"signalbox/internal/conceal"
 	"signalbox/internal/errcode"
 )
 
@@ -33,7 +35,7 @@ func exportCommand() *cobra.Command {
 }
 
 func exportConfig(c *cobra.Command, core *admin.Client, args []string) error {
-	files, err := configFiles(c.Context(), core)
+	files, concealed, err := configFiles(c.Context(), core)
 	if err != nil {
 		return err
 	}
@@ -53,6 +55,12 @@ func exportConfig(c *cobra.Command, core *admin.Client, args []string) error {
 			return err
 		}
 		fmt.Fprintln(c.OutOrStdout(), path)
+	}
+
+	if len(concealed) > 0 {
+		return errcode.Errorf(errcode.Invalid, "the export is incomplete: the receivers %s have %s in place of their "+
+			"secrets, so signalbox apply refuses them. Repeat the command as an admin",
+			strings.Join(concealed, ", "), conceal.Placeholder)
 	}
 	return nil
 }
@@ -136,11 +144,12 @@ func rowsFormat(declaration string) string {
 }
 
 // configFiles returns the cluster's declarations and the rows of its static tables, as files for signalbox apply.
-func configFiles(ctx context.Context, core *admin.Client) (files []ddl.File, err error) {
+// concealed names the receivers whose secrets the caller may not see.
+func configFiles(ctx context.Context, core *admin.Client) (files []ddl.File, concealed []string, err error) {
 	declared, err := core.Query(ctx, "SELECT kind, name, text FROM `"+engine.DeclarationsTable+"` "+
 		"WHERE declared_by <> '"+ddl.SystemSet+"'")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	var pipeline strings.Builder
@@ -149,24 +158,29 @@ func configFiles(ctx context.Context, core *admin.Client) (files []ddl.File, err
 	for _, row := range declared.Rows {
 		var kind, name, text string
 		if err := scan(row, &kind, &name, &text); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 
-		switch ddl.Kind(kind) {
+		d := ddl.Document{Kind: ddl.Kind(kind), Name: name, Text: text}
+		if notify.IsConcealed(d) {
+			concealed = append(concealed, name)
+		}
+
+		switch d.Kind {
 		case ddl.KindAlert:
 			more, errs := alert.ParseRules([]byte(text), name)
 			if len(errs) > 0 {
-				return nil, errs[0]
+				return nil, nil, errs[0]
 			}
 			rules = append(rules, more...)
 			continue
 		case ddl.KindReceiver, ddl.KindPage, ddl.KindAgentConfig, ddl.KindScope:
-			documents = append(documents, ddl.Document{Kind: ddl.Kind(kind), Name: name, Text: text})
+			documents = append(documents, d)
 			continue
 		case ddl.KindStatic:
 			rows, err := core.QueryText(ctx, "SELECT * FROM "+sql.QuoteName(name), rowsFormat(text))
 			if err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 			if rows.Len > 0 {
 				files = append(files, ddl.File{Name: name + ".csv", Text: string(rows.Text)})
@@ -183,7 +197,7 @@ func configFiles(ctx context.Context, core *admin.Client) (files []ddl.File, err
 	}
 	files = append(files, catalog.DocumentFiles(documents)...)
 	if len(files) == 0 {
-		return nil, errcode.Errorf(errcode.NotFound, "nothing runs yet")
+		return nil, nil, errcode.Errorf(errcode.NotFound, "nothing runs yet")
 	}
-	return files, nil
+	return files, concealed, nil
 }

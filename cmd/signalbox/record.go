@@ -25,6 +25,7 @@ import (
 	"signalbox/edge/recording"
 	"signalbox/edge/source"
 	"signalbox/edge/source/mqtt"
+	"signalbox/internal/conceal"
 	"signalbox/internal/errcode"
 	"signalbox/internal/wording"
 )
@@ -252,7 +253,7 @@ func (b *brokerFlags) listen(
 		return err
 	}
 
-	fmt.Fprintf(talk.err, "Listening to %s. Press Ctrl-C to stop.\n", source.Redact(b.broker.URL))
+	fmt.Fprintf(talk.err, "Listening to %s. Press Ctrl-C to stop.\n", conceal.Origin(b.broker.URL))
 	end := showProgress(talk, progress)
 	var host sparkplug.Host
 	for {
@@ -299,7 +300,7 @@ func (b *brokerFlags) listen(
 	if b.password != "" {
 		b.broker.Password = "file:mqtt-password" // beside edge.yaml
 	}
-	return connectAdvice(err, source.Redact(b.broker.URL), cfg.Password != "")
+	return connectAdvice(err, conceal.Origin(b.broker.URL), cfg.Password != "")
 }
 
 // connectAdvice turns a connection error into an error with a remedy. Cancellation is not an error. password says

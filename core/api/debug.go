@@ -13,6 +13,8 @@ import (
 	"runtime/pprof"
 	"strings"
 	"time"
+
+	"signalbox/internal/conceal"
 )
 
 // DebugPath answers with a zip archive for a bug report.
@@ -21,10 +23,6 @@ const DebugPath = "/v1/debug"
 // cpuProfileFor is how long the CPU profile records.
 const cpuProfileFor = 5 * time.Second
 
-// afterScheme matches a URL from "://" on, in text, YAML or JSON. It ends at white space, a quote or a backslash, but
-// continues over \u, because JSON writes an ampersand as \u0026.
-var afterScheme = regexp.MustCompile(`://(?:\\u|[^\s"\\])+`)
-
 // receiverAnswer matches, within a JSON string, the response that a receiver of alerts sent after its status. That
 // response may quote the request. In "it answered 403 bad key abc", group 1 is "it answered 403 ", which is kept.
 var receiverAnswer = regexp.MustCompile(`(it answered (?:\d{3} )?|login page of a network: )(?:\\.|[^"\\\n])*`)
@@ -32,26 +30,8 @@ var receiverAnswer = regexp.MustCompile(`(it answered (?:\d{3} )?|login page of 
 // redacted hides the responses of receivers, and keeps only the scheme and the host of each URL. Secret settings are
 // never printed, but a URL in an address or an error may have a secret in its user, path or query.
 func redacted(content []byte) []byte {
-	content = receiverAnswer.ReplaceAll(content, []byte("${1}(hidden)"))
-	return afterScheme.ReplaceAllFunc(content, func(match []byte) []byte {
-		host := string(match[len("://"):])
-		rest := ""
-		if end := strings.IndexAny(host, "/?#"); end >= 0 {
-			host, rest = host[:end], host[end:]
-		}
-
-		if strings.Contains(rest, "@") { // a password may have an unescaped slash
-			return []byte("://(hidden)")
-		}
-
-		if at := strings.LastIndex(host, "@"); at >= 0 {
-			host = "(hidden)" + host[at:]
-		}
-		if rest != "" {
-			host += "/(hidden)"
-		}
-		return []byte("://" + host)
-	})
+	content = receiverAnswer.ReplaceAll(content, []byte("${1}"+conceal.Placeholder))
+	return []byte(conceal.URLs(string(content)))
 }
 
 // debug serves the archive for a bug report. It also works on a node without a leader. A part that fails is replaced by

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"signalbox/core/auth"
+	"signalbox/core/notify"
 	"signalbox/core/web/dashboard"
 	"signalbox/engine"
 	"signalbox/engine/alert"
@@ -16,6 +17,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/static/keyed"
 	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
 )
 
 // MaxFilters bounds the filter parameters of a request.
@@ -29,16 +31,21 @@ type Scopes interface {
 	Version() uint64
 }
 
-// RestrictionOf returns the restriction on what a role may read. A role that is neither a scope nor at least auth.Read
-// sees nothing.
+// RestrictionOf returns the restriction on what a role may read. Only an admin sees secrets. A role that is neither a
+// scope nor at least auth.Read sees nothing.
 func RestrictionOf(role auth.Role) engine.Restriction {
-	if role.May(auth.Read) {
+	if role.May(auth.Admin) {
 		return engine.Restriction{}
 	}
-	if scope, value, ok := role.Scope(); ok {
-		return engine.Restriction{Grant: &engine.Choice{Scope: scope, Value: value}}
+
+	r := engine.Restriction{Conceal: notify.Conceal}
+	if !role.May(auth.Read) {
+		r.Grant = &engine.Choice{}
+		if scope, value, ok := role.Scope(); ok {
+			r.Grant = &engine.Choice{Scope: scope, Value: value}
+		}
 	}
-	return engine.Restriction{Grant: &engine.Choice{}}
+	return r
 }
 
 // reader is the view of the node that one caller may read. A route that admits callers with a scope, such as
@@ -122,9 +129,13 @@ func (s *Server) resolve(r engine.Restriction) (*engine.Access, error) {
 // audience returns a key that differs between callers who must not share a cached answer.
 func (s *Server) audience(r *http.Request) string {
 	role := Caller(r).Role
-	if role.May(auth.Read) {
-		return ""
+	switch {
+	case role.May(auth.Admin):
+		return string(auth.Admin)
+	case role.May(auth.Read):
+		return string(auth.Read)
 	}
+
 	version := uint64(0)
 	if scopes, ok := s.State.(Scopes); ok {
 		version = scopes.Version()
@@ -143,7 +154,7 @@ func (s *Server) newReader(restriction engine.Restriction, access *engine.Access
 			return slices.DeleteFunc(slices.Clone(s.Tables()), func(t engine.TableInfo) bool { return !access.SeesTable(t.Name) })
 		},
 		listDocuments: func(kind ddl.Kind) []ddl.Document {
-			return slices.DeleteFunc(slices.Clone(s.Documents(kind)), func(d ddl.Document) bool {
+			return slices.DeleteFunc(lists.Map(s.Documents(kind), restriction.Document), func(d ddl.Document) bool {
 				return access.Granted() && (d.Kind != ddl.KindPage || !access.SeesPage(d.Name))
 			})
 		},

@@ -77,7 +77,7 @@ func TestDocumentMistakes(t *testing.T) {
 		"receivers:\n  - url: ntfy://x/y\n":                                                 "a.yaml:2:5: a receiver needs a name",
 		"receivers:\n  - {name: a, url: ntfy://x/y, text: '{{range 9999999999}}{{end}}'}\n": "range is only for .Alerts",
 		"receivers:\n  - {name: a, url: 'telegram://1:x@telegram?chats=1'}\n": "the secret in this URL " +
-			"is visible",
+			"would be in every backup",
 		"receivers:\n  - {name: a, url: 'file:/etc/passwd'}\n": "write only the name of the file",
 		"receivers: boss\n": "a.yaml:1:12: receivers must be a list of mappings",
 		"receivers:\n  - name: [a]\n    url: ntfy://x/y\n": "a.yaml:2:5: name: it must be a string",

@@ -176,6 +176,9 @@ func (n *Notifier) targets(d ddl.Document, r *receiver) (out []target) {
 		out = append(out, target{doc: d, name: name, address: one})
 	}
 	slices.SortFunc(out, func(a, b target) int { return strings.Compare(a.name, b.name) })
+	for i := range out {
+		out[i].label = labelOf(out[i], i)
+	}
 	return out
 }
 
@@ -285,8 +288,8 @@ func (n *Notifier) Test(ctx context.Context, name string) (answer string, err er
 				hint = ". It may take it later: alerts are sent again until then"
 			}
 		}
-		if t.name != "" {
-			text = t.name + ": " + text
+		if t.label != "" {
+			text = t.label + ": " + text
 		}
 		*into = append(*into, text)
 	}
@@ -308,8 +311,7 @@ func (n *Notifier) Test(ctx context.Context, name string) (answer string, err er
 
 // test sends a test alert or a heartbeat to one address, through a temporary worker.
 func (n *Notifier) test(ctx context.Context, to target, r *receiver) (answer string, err error) {
-	w := &worker{n: n, target: to, r: r, hidden: secrets{dir: n.opts.Secrets}}
-	_, _ = w.hidden.resolve(r.URL) // this collects the secrets to hide; the target already has any error
+	w := &worker{n: n, target: to, r: r, hidden: n.secretsOf(to, r)}
 
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()

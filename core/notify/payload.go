@@ -261,6 +261,7 @@ func (s *secrets) setHeaders(to http.Header, declared map[string]string) (err er
 			}
 			return secret
 		}))
+		s.values.AddHeader(name, to.Get(name))
 	}
 	return err
 }

@@ -247,7 +247,7 @@ func TestSecrets(t *testing.T) {
 	}
 	hook := "[{name: hook, url: '" + s.URL + "/${file:key}/x', secret: 'file:key'}]"
 	answer, err := try(t, hook, dir)
-	if err != nil || strings.Contains(answer, "s3cret") || !strings.Contains(answer, "/…/x") {
+	if err != nil || strings.Contains(answer, "s3cret") || !strings.Contains(answer, "/(hidden)/x") {
 		t.Errorf("%q %v", answer, err)
 	}
 	if want := notify.Sign("s3cret/token", head.Get("webhook-id"), head.Get("webhook-timestamp"), body); head.Get("webhook-signature") != want {
@@ -285,7 +285,7 @@ func TestRedirect(t *testing.T) {
 	defer inside.Close()
 	for _, code := range []int{http.StatusMovedPermanently, http.StatusFound, http.StatusTemporaryRedirect} {
 		s := httptest.NewServer(http.RedirectHandler(inside.URL+"/new", code))
-		if answer, err := try(t, "[{name: hook, url: '"+s.URL+"'}]"); err == nil || !strings.Contains(err.Error(), inside.URL+"/new") || reached.Load() {
+		if answer, err := try(t, "[{name: hook, url: '"+s.URL+"'}]"); err == nil || !strings.Contains(err.Error(), inside.URL+"/(hidden)") || reached.Load() {
 			t.Errorf("%d: %q %v; followed: %v", code, answer, err, reached.Load())
 		}
 		s.Close()

@@ -96,6 +96,9 @@ func Check(read func(into any) error) error {
 	if err := read(&r); err != nil {
 		return err
 	}
+	if err := r.checkNotConcealed(); err != nil {
+		return err
+	}
 	_, err := r.compile()
 	return err
 }
@@ -115,7 +118,7 @@ func (r Receiver) compile() (*receiver, error) {
 		return nil, document.At("url", "%w", err)
 	}
 	if r.Secret != "" && !isReference(r.Secret) {
-		return nil, document.At("secret", "a literal secret is visible to everyone with read access; "+
+		return nil, document.At("secret", "a literal secret would be in every backup and export; "+
 			"write file:webhook.key, and put that file in DATA_DIR/secrets on each node")
 	}
 	for key, text := range map[string]string{"url": r.URL, "secret": r.Secret} { // unordered: one mistake at a time
@@ -308,7 +311,7 @@ func checkURL(text string) (kind string, err error) {
 		return "", fmt.Errorf("anyone with this Teams URL can post to the channel: put it into the file teams.url in " +
 			"the folder secrets of each node's data_dir, and write url: file:teams.url")
 	case secretIn(text, u):
-		return "", fmt.Errorf("the secret in this URL is visible to everyone with read access; write ${file:%s.key} "+
+		return "", fmt.Errorf("the secret in this URL would be in every backup and export; write ${file:%s.key} "+
 			"in its place, and put it into that file in the folder secrets of each node's data_dir", u.Scheme)
 	case slices.Contains(ownSchemes, u.Scheme) && u.Host == "":
 		return "", fmt.Errorf("the host name is missing")

@@ -10,10 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"signalbox/engine/ddl"
+	"signalbox/internal/conceal"
 	"signalbox/internal/textfile"
 )
 
@@ -70,11 +70,20 @@ func CheckSecrets(d ddl.Document, dir string) error {
 	return errors.Join(urlErr, keyErr, s.setHeaders(http.Header{}, r.Headers))
 }
 
-// secrets resolves references, and remembers their values so that it can hide them in errors and responses. The values
-// leave this package only in requests to the receiver.
+// secrets resolves references. It remembers their values, and the secret parts of the address and the headers, so that
+// it can hide them in errors and responses. The values leave this package only in requests to the receiver.
 type secrets struct {
 	dir    string
-	values []string // each secret that resolve has read, both plain and URL-escaped
+	values conceal.Secrets
+}
+
+// secretsOf returns the secrets of one address of a receiver. Its headers are added when they are set.
+func (n *Notifier) secretsOf(t target, r *receiver) secrets {
+	s := secrets{dir: n.opts.Secrets}
+	whole, _ := s.resolve(r.URL) // the target already has any error
+	s.values.AddURL(whole)
+	s.values.AddURL(t.address)
+	return s
 }
 
 // resolve replaces the references in a text with their secrets. They are URL-escaped unless the text is a single
@@ -101,9 +110,7 @@ func (s *secrets) resolve(text string) (string, error) {
 
 		// Colons stay unescaped, because a token may have two parts, as in user:password.
 		escaped := strings.ReplaceAll(strings.ReplaceAll(url.QueryEscape(value), "%3A", ":"), "+", "%20")
-		if !slices.Contains(s.values, value) {
-			s.values = append(s.values, value, escaped)
-		}
+		s.values.Add(value, escaped)
 		if whole {
 			return value
 		}
@@ -160,49 +167,14 @@ func readSecretFile(dir, name string) (string, error) {
 	return bad("it is empty")
 }
 
-// hide removes the secrets from a text that people see. Libraries put addresses into their errors.
-func (s *secrets) hide(text string) string {
-	for _, v := range s.values {
-		if len(v) < 4 { // so short a value would also match ordinary words
-			continue
-		}
-		text = strings.ReplaceAll(text, v, "…")
-
-		u, err := url.Parse(v)
-		if err != nil || u.Scheme == "" {
-			continue
-		}
-		// If the secret is a whole URL, its path, query and login are secret too.
-		parts := []string{strings.TrimPrefix(u.EscapedPath(), "/"), u.RawQuery}
-		if u.User != nil {
-			parts = append(parts, u.User.String())
-		}
-		for _, part := range parts {
-			if len(part) >= 4 {
-				text = strings.ReplaceAll(text, part, "…")
-			}
-		}
-	}
-	return text
-}
-
-// withoutSecrets wraps an error, and replaces its text with one that has no secrets.
-type withoutSecrets struct {
-	text string
-	error
-}
-
-func (e *withoutSecrets) Error() string { return e.text }
-func (e *withoutSecrets) Unwrap() error { return e.error }
+// hide removes the secrets from a text that people see.
+func (s *secrets) hide(text string) string { return s.values.Hide(text) }
 
 // hideIn returns an error that wraps err and has no secrets in its text. It returns nil if err is nil.
 func (s *secrets) hideIn(err error) error {
-	if err == nil {
-		return nil
-	}
-	text := s.hide(err.Error())
+	hidden := s.values.Error(err)
 	if errors.Is(err, context.DeadlineExceeded) {
-		text = "it did not answer in time: " + text
+		return fmt.Errorf("it did not answer in time: %w", hidden)
 	}
-	return &withoutSecrets{text, err}
+	return hidden
 }

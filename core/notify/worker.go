@@ -61,6 +61,7 @@ const (
 type target struct {
 	doc         ddl.Document
 	name        string // tells the addresses of a receiver apart; empty if there is only one
+	label       string // stands for name in messages; see labelOf
 	address     string // includes the resolved secrets, so it must never be shown
 	secretError string // the error if the secrets cannot be read
 }
@@ -148,8 +149,7 @@ func (n *Notifier) start(ctx context.Context, t target, r *receiver, stopped []*
 	}
 	w.held = map[string]heldAlert{}
 	w.status = r.status(t.doc.Name)
-	w.hidden = secrets{dir: n.opts.Secrets}
-	_, _ = w.hidden.resolve(r.URL) // this collects the secrets to hide; the target already has any error
+	w.hidden = n.secretsOf(t, r)
 
 	for _, c := range n.opts.State.Outbox().Cursors() {
 		if c.Name == outbox.ReceiverCursor(t.doc.Name) {
@@ -228,12 +228,12 @@ func (w *worker) step(ctx context.Context, now time.Time) (more bool) {
 	return more
 }
 
-// problem returns the text of an error, prefixed with the target's name if the receiver has several addresses.
+// problem returns the text of an error, prefixed with the target's label if the receiver has several addresses.
 func (w *worker) problem(err error) string {
-	if w.name == "" {
+	if w.label == "" {
 		return err.Error()
 	}
-	return w.name + ": " + err.Error()
+	return w.label + ": " + err.Error()
 }
 
 // readTransitions reads transitions from the outbox into the queue, until none are left or the queue is full.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"signalbox/internal/certs"
+	"signalbox/internal/conceal"
 	"signalbox/internal/spelling"
 )
 
@@ -55,7 +56,15 @@ var framings = map[string][]string{"udp": {"lines", "datagram"}, "tcp": {"lines"
 func (c *Config) Address() string { return cmp.Or(c.URL, c.Listen) }
 
 // Called returns the name of the source in logs and metrics. It contains no secret.
-func (c *Config) Called() string { return cmp.Or(c.Name, Redact(c.Address())) }
+func (c *Config) Called() string { return cmp.Or(c.Name, conceal.Origin(c.Address())) }
+
+// Secrets returns the parts of the source's address and login that a server's answer may quote.
+func (c *Config) Secrets() *conceal.Secrets {
+	all := &conceal.Secrets{}
+	all.AddURL(c.Address())
+	all.AddLogin(c.Username, c.Password)
+	return all
+}
 
 // StorageKey is the name under which the spool keeps the source's positions. It may contain a token: never show it.
 func (c *Config) StorageKey() string {
@@ -81,7 +90,7 @@ func (c *Config) Parse() (*url.URL, error) {
 	}
 
 	u, err := url.Parse(text)
-	text = Redact(text)
+	text = conceal.Origin(text)
 	if err != nil || !strings.Contains(text, "://") {
 		return nil, fmt.Errorf("%q is not an address: write KIND://HOST:PORT, for example kafka://10.0.0.5:9092", text)
 	}

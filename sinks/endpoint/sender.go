@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/internal/conceal"
 	"signalbox/internal/httpcall"
 	"signalbox/internal/wording"
 	"signalbox/sinks"
@@ -50,7 +51,7 @@ type sender struct {
 	opt     *Options
 	host    string
 	client  *http.Client
-	secrets secrets
+	secrets *conceal.Secrets
 	zip     *gzip.Writer // nil until it is needed
 
 	// answered is set if the last request got a final response, as opposed to none or one that asks for a retry.
@@ -64,7 +65,7 @@ type sender struct {
 func newSender(o *Options, proxy func(*http.Request) (*url.URL, error)) *sender {
 	transport := &http.Transport{TLSClientConfig: o.TLS, Proxy: proxy, IdleConnTimeout: time.Minute}
 	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &sender{opt: o, host: sinks.PublicAddress(o.URL), secrets: secretsOf(o),
+	return &sender{opt: o, host: conceal.Origin(o.URL), secrets: secretsOf(o),
 		client: &http.Client{Transport: transport, Timeout: o.Timeout, CheckRedirect: noRedirect}}
 }
 
@@ -219,11 +220,10 @@ func (s *sender) describeAnswer(r *request, res *http.Response, body []byte) str
 	if r.target != "" {
 		text += ", for " + wording.Shorten(r.target, maxShownTarget) + ","
 	}
-	text += " answered " + httpcall.Excerpt(res.Status, []byte(s.secrets.hide(string(body))))
+	text += " answered " + httpcall.Excerpt(res.Status, []byte(s.secrets.Hide(string(body))))
 
 	if to, err := res.Location(); err == nil && res.StatusCode/100 == 3 {
-		shown := url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path}
-		text += " (a redirect to " + wording.Shorten(s.secrets.hide(shown.String()), maxShownTarget) + ", which is not followed)"
+		text += " (a redirect to " + wording.Shorten(conceal.URL(to.String()), maxShownTarget) + ", which is not followed)"
 	}
 	return text
 }
@@ -243,5 +243,5 @@ func (s *sender) describeFailure(ctx context.Context, err error) error {
 		}
 		err = failed.Err
 	}
-	return fmt.Errorf("%s: %s", s.host, s.secrets.hide(err.Error()))
+	return fmt.Errorf("%s: %s", s.host, s.secrets.Hide(err.Error()))
 }

@@ -29,6 +29,7 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/internal/conceal"
 	"signalbox/sinks"
 	"signalbox/sinks/bookmark"
 )
@@ -75,7 +76,7 @@ func Open(o Options) (*Sink, error) {
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return nil, fmt.Errorf("hbase.url is %q: write the address of the REST gateway, for example http://hbase1:8080",
-			sinks.PublicAddress(o.URL))
+			conceal.Origin(o.URL))
 	}
 	if !validNamespace.MatchString(o.Namespace) {
 		return nil, fmt.Errorf("hbase.namespace is %q: HBase takes letters, digits and _", o.Namespace)
@@ -162,7 +163,7 @@ func (s *Sink) request(ctx context.Context, method, path string, in, out any) er
 	resp, err := s.client.Do(req)
 	if err != nil {
 		// Unwrap the *url.Error, because it quotes the whole URL.
-		return fmt.Errorf("%s %s%s: %w", method, sinks.PublicAddress(s.opt.URL), path, errors.Unwrap(err))
+		return fmt.Errorf("%s %s%s: %w", method, conceal.Origin(s.opt.URL), path, errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 

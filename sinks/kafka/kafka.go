@@ -33,6 +33,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"signalbox/internal/conceal"
 	"signalbox/sinks"
 )
 
@@ -89,7 +90,7 @@ func Open(o Options) (*Sink, error) {
 	}
 	for _, b := range o.Brokers {
 		if strings.ContainsAny(b, "/@?") {
-			return nil, fmt.Errorf("kafka: broker %q: write only host:port, for example kafka1:9092", sinks.PublicAddress(b))
+			return nil, fmt.Errorf("kafka: broker %q: write only host:port, for example kafka1:9092", conceal.Origin(b))
 		}
 	}
 	if !validPrefix.MatchString(o.Prefix) {

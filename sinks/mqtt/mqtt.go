@@ -31,6 +31,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"signalbox/internal/conceal"
 	"signalbox/internal/lists"
 	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
@@ -188,7 +189,7 @@ func (s *Sink) clientOptions() (*mqttclient.Options, error) {
 func (s *Sink) connect(ctx context.Context) (*mqttclient.Conn, error) {
 	c, err := s.publisher.Connect(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %v: %w", lists.Map(s.opt.Brokers, sinks.PublicAddress), err)
+		return nil, fmt.Errorf("connect to %v: %w", lists.Map(s.opt.Brokers, conceal.Origin), err)
 	}
 	return c, nil
 }

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"signalbox/internal/conceal"
 	"signalbox/internal/httpcall"
 )
 
@@ -146,8 +147,9 @@ func (c *Client) do(req *http.Request, insecure bool) (status string, answer []b
 		After: httpcall.RetryAfter(res.Header, answer),
 	}
 	f.Status = res.StatusCode
-	if to := res.Header.Get("Location"); to != "" && res.StatusCode/100 == 3 {
-		f.Why = fmt.Sprintf("it answered %s: it is at %.200s now: write that address", res.Status, to)
+	if to, err := res.Location(); err == nil && res.StatusCode/100 == 3 {
+		f.Why = fmt.Sprintf("it answered %s: it has moved to %.200s: write its new address", res.Status,
+			conceal.URL(to.String()))
 	}
 	return res.Status, answer, f
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"signalbox/engine/column"
+	"signalbox/internal/conceal"
 	"signalbox/internal/httpcall"
 )
 
@@ -174,7 +175,7 @@ func (d *httpDriver) get(ctx context.Context, u *url.URL, accept string, r Reque
 	}
 
 	if failed, ok := errors.AsType[*url.Error](err); ok { // a url.Error quotes the URL
-		err = failed.Err
+		err = d.secrets().Error(failed.Err)
 	}
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 		return nil, fmt.Errorf("%w; name that authority's certificate in the source's tls.ca_file", err)
@@ -194,6 +195,17 @@ func (d *httpDriver) get(ctx context.Context, u *url.URL, accept string, r Reque
 
 	hasEnd := resp.ContentLength >= 0 || len(resp.TransferEncoding) > 0 || resp.Uncompressed || resp.ProtoMajor > 1
 	return &response{url: resp.Request.URL, header: resp.Header, body: body, hasEnd: hasEnd}, nil
+}
+
+// secrets returns the parts of a request that a redirect or a malformed response may quote.
+func (d *httpDriver) secrets() *conceal.Secrets {
+	all := &conceal.Secrets{}
+	all.AddURL(d.config.URL)
+	all.AddLogin(d.config.Username, d.config.Password)
+	for name := range d.headers { // unordered: into a set
+		all.AddHeader(name, d.headers.Get(name))
+	}
+	return all
 }
 
 // receive reads a body for as long as the poll stays within its limits.

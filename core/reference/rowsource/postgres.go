@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"signalbox/engine/column"
+	"signalbox/internal/conceal"
 	"signalbox/internal/pgclient"
 )
 
@@ -27,6 +28,7 @@ const invalidAuthorization = "28"
 type postgresDriver struct {
 	config  *pgconn.Config
 	timeout time.Duration
+	secrets conceal.Secrets // connection errors quote the user and the database
 }
 
 func newPostgres(c Config) (driver, error) {
@@ -38,7 +40,10 @@ func newPostgres(c Config) (driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("url: %w", err)
 	}
-	return &postgresDriver{&config.Config, c.timeout()}, nil
+
+	d := &postgresDriver{config: &config.Config, timeout: c.timeout()}
+	d.secrets.Add(config.User, config.Password, config.Database)
+	return d, nil
 }
 
 func (*postgresDriver) close() {}
@@ -46,10 +51,10 @@ func (*postgresDriver) close() {}
 func (d *postgresDriver) fetch(ctx context.Context, r Request) (*column.Batch, error) {
 	conn, err := pgconn.ConnectConfig(ctx, d.config)
 	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(refused.Code, invalidAuthorization) {
-		return nil, &Refusal{error: pgclient.OneLine(err)}
+		return nil, &Refusal{error: d.secrets.Error(pgclient.OneLine(err))}
 	}
 	if err != nil {
-		return nil, pgclient.OneLine(err)
+		return nil, d.secrets.Error(pgclient.OneLine(err))
 	}
 	defer conn.Close(ctx)
 

@@ -289,7 +289,7 @@ func TestPostgres(t *testing.T) {
 
 	source.Timeout = 100 * time.Millisecond
 	expect(t, newReader(t, source, "v bigint", "SELECT 1 AS v FROM pg_sleep(60)"), "error: within 100ms")
-	expect(t, newReader(t, Config{URL: source.URL + "x"}, "v bigint", "SELECT 1"), `error: "signalboxx" does not exist`)
+	expect(t, newReader(t, Config{URL: source.URL + "x"}, "v bigint", "SELECT 1"), `error: "(hidden)" does not exist`)
 }
 
 func TestCassandra(t *testing.T) {

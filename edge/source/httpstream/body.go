@@ -43,7 +43,7 @@ func (s *Source) readLines(body io.Reader, delimited bool, put deliver) error {
 			err = cmp.Or(put("", line), err)
 		}
 		if err == io.EOF { // Some services give the reason in their last line.
-			return fmt.Errorf("the server ends the stream; its last line: %.300q", s.cfg.Scrub(string(last)))
+			return fmt.Errorf("the server ends the stream; its last line: %.300q", s.cfg.Secrets().Hide(string(last)))
 		}
 		if err != nil {
 			return err

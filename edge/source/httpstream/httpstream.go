@@ -85,7 +85,7 @@ func (s *Source) follow(run context.Context) error {
 	resp, err := s.request(ctx)
 	// Unwrap a url.Error, because it quotes the address, which may contain secrets.
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return failed.Err
+		return s.cfg.Secrets().Error(failed.Err)
 	}
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (s *Source) request(ctx context.Context) (*http.Response, error) {
 // scrubbed removes secrets that a refusal quotes, and shortens it.
 func (s *Source) scrubbed(err error) error {
 	if later, ok := errors.AsType[*source.Later](err); ok {
-		later.Err = fmt.Errorf("%.*s", errorText, s.cfg.Scrub(later.Error()))
+		later.Err = fmt.Errorf("%.*s", errorText, s.cfg.Secrets().Hide(later.Error()))
 	}
 	return err
 }

@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"time"
 
-	"signalbox/edge/source"
 	"signalbox/internal/certs"
+	"signalbox/internal/conceal"
 	"signalbox/internal/mqttclient"
 )
 
@@ -29,7 +29,7 @@ func (c *Config) Validate() error {
 	for _, b := range c.Brokers {
 		if u, err := url.Parse(b); err != nil || u.Host == "" {
 			return fmt.Errorf("mqtt.brokers: %q is not an address: write for example tcp://127.0.0.1:1883 or ssl://broker:8883",
-				source.Redact(b))
+				conceal.Origin(b))
 		}
 	}
 
@@ -47,7 +47,7 @@ func (c *Config) Validate() error {
 // Redacted returns the brokers without their secrets, for logs and messages.
 func (c *Config) Redacted() (out []string) {
 	for _, b := range c.Brokers {
-		out = append(out, source.Redact(b))
+		out = append(out, conceal.Origin(b))
 	}
 	return out
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"signalbox/edge/decode/framing"
-	"signalbox/edge/source"
 	"signalbox/internal/certs"
+	"signalbox/internal/conceal"
 	"signalbox/internal/panics"
 )
 
@@ -53,7 +53,7 @@ type lookup struct {
 func New(address string, files certs.Files) (*Client, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return nil, fmt.Errorf("%q is not a URL such as http://10.0.0.5:8081; write / in a password as %%2F", source.Redact(address))
+		return nil, fmt.Errorf("%q is not a URL such as http://10.0.0.5:8081; write / in a password as %%2F", conceal.Origin(address))
 	}
 
 	conf, _, err := files.Client()

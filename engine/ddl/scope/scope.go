@@ -27,9 +27,20 @@ type Choice struct{ Scope, Value string }
 type Restriction struct {
 	Grant   *Choice // nil if the caller may read everything
 	Filters []Choice
+
+	// Conceal removes the secrets from a document. It is nil if the caller may see them.
+	Conceal func(ddl.Document) ddl.Document
 }
 
-// IsZero reports whether nothing is restricted.
+// Document returns a document as the caller sees it.
+func (r Restriction) Document(d ddl.Document) ddl.Document {
+	if r.Conceal == nil {
+		return d
+	}
+	return r.Conceal(d)
+}
+
+// IsZero reports whether the caller may read all tables and rows.
 func (r Restriction) IsZero() bool { return r.Grant == nil && len(r.Filters) == 0 }
 
 // Access is a Restriction resolved against the declarations and members as of one log entry. It is immutable.
