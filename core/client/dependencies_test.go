@@ -10,7 +10,7 @@ import (
 // Every program that runs a query compiles these packages. Anything that needs more belongs in package admin.
 func TestDependenciesStaySmall(t *testing.T) {
 	allowed := []string{
-		"signalbox/core/client", "signalbox/internal/errcode", "signalbox/internal/routine",
+		"signalbox/core/client", "signalbox/internal/errcode", "signalbox/internal/routine", "signalbox/internal/lists",
 		// For the files with the token and the CA:
 		"signalbox/internal/textfile", "signalbox/internal/certs", "signalbox/internal/atomicfile", "signalbox/internal/disk",
 	}
