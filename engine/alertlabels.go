@@ -6,17 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/expr"
-	"signalbox/engine/plan"
 	"signalbox/engine/plan/key"
 	"signalbox/internal/feature"
 )
 
-// An alert belongs to a device if it has a label for each column of the device's key. Such a label must be an unchanged
-// copy of the stream's column, by the lineage of the rule's query and of the tables below it. Names prove nothing:
-// another stream may have a column id with the same values.
+// An alert belongs to a device if it has a by column for each column of the device's key. Such a column must be an
+// unchanged copy of the stream's column, by the lineage of the rule's query and of the tables below it. Names prove
+// nothing: another stream may have a column id with the same values. Nor do other labels: they show the latest reading,
+// and several devices may share the alert.
 
 // LabelOrigin says which columns of streams a label of a rule's alerts copies.
 type LabelOrigin struct {
@@ -75,12 +73,13 @@ func (e *Engine) labelOrigins() (all []LabelOrigin) {
 			return r.Kind != ddl.KindStream
 		})
 
-		for _, l := range e.alerts.Set().ColumnLabels(i) {
-			origin := LabelOrigin{Rule: rule.ID(), Label: l.Label}
-			node, ordinal := beforeCast(rule.Query.Root, ddl.Ordinal(rule.Query.Root.Schema(), l.Column))
+		root := rule.Query.Root
+		for _, label := range e.alerts.Set().By(i) {
+			origin := LabelOrigin{Rule: rule.ID(), Label: label}
+			ordinal := ddl.Ordinal(root.Schema(), label)
 			for _, s := range streams {
 				for _, f := range s.Schema.Fields {
-					if rows := trace(s.Name, f.Name).In(node); rows.Reads() && slices.Contains(rows.Copies[0], ordinal) {
+					if rows := trace(s.Name, f.Name).In(root); rows.Reads() && slices.Contains(rows.Copies[0], ordinal) {
 						origin.Columns = append(origin.Columns, streamColumn(s.Name, f.Name))
 					}
 				}
@@ -89,21 +88,6 @@ func (e *Engine) labelOrigins() (all []LabelOrigin) {
 		}
 	}
 	return all
-}
-
-// beforeCast returns the column that a column of a rule's query converts to STRING, as the query does for templates.
-// It returns any other column as it is.
-func beforeCast(root plan.Node, ordinal int) (plan.Node, int) {
-	p, projects := root.(*plan.Project)
-	if !projects || ordinal < 0 || p.Exprs[ordinal].Type().Kind != column.String {
-		return root, ordinal
-	}
-	if operands := expr.PassedOn(p.Exprs[ordinal]); len(operands) == 1 {
-		if input, plain := expr.ColumnOrdinal(operands[0]); plain {
-			return p.Input, input
-		}
-	}
-	return root, ordinal
 }
 
 // FormerAlerts selects the alerts of a device in the rules that have ever run. former is the last result of

@@ -25,7 +25,8 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 		out = append(out, Place{"alerts", "all of them: a range deletes none"})
 	} else {
 		erased = c.runner().State.Footprint(device).Tables
-		out = append(out, Place{"alerts", "those that have no label for the key, and silences that name it"})
+		out = append(out, Place{"alerts", "those of rules that lack the key in by, or that were dropped before " +
+			"feature level 10; silences that name it"})
 	}
 
 	for _, s := range c.sinks().All {

@@ -1,10 +1,6 @@
 package alert
 
 import (
-	"maps"
-	"regexp"
-	"slices"
-
 	"signalbox/engine/alert/alertstate"
 	"signalbox/internal/feature"
 )
@@ -26,33 +22,7 @@ func (t *Transition) Redacted() Transition {
 		From: t.From, To: t.To, At: t.At, Labels: t.Labels, Reason: t.Reason}
 }
 
-// labelCopy matches a template that prints one column and nothing else, and captures the column.
-var labelCopy = regexp.MustCompile(`^\{\{-?\s*` + labelReference.String() + `\s*-?\}\}$`)
-
-// ColumnLabel is a label whose value is that of a column of the rule's query.
-type ColumnLabel struct{ Label, Column string }
-
-// ColumnLabels lists a rule's by columns, and then the labels whose template prints a further column unchanged.
-func (s *Set) ColumnLabels(rule int) (list []ColumnLabel) {
-	def := s.rules[rule].def
-	for _, name := range def.by {
-		list = append(list, ColumnLabel{name, name})
-	}
-	return append(list, def.copiedColumns()...)
-}
-
-// copiedColumns lists the labels whose template prints one of c.extra unchanged.
-func (c *compiled) copiedColumns() (list []ColumnLabel) {
-	for _, l := range c.Labels {
-		m := labelCopy.FindStringSubmatch(l.Value)
-		if m != nil && slices.Contains(c.extra, m[1]) && !slices.Contains(c.by, l.Name) {
-			list = append(list, ColumnLabel{l.Name, m[1]})
-		}
-	}
-	return list
-}
-
-// Count returns how many alerts of a rule, active or past, have the given values in their ColumnLabels.
+// Count returns how many alerts of a rule, active or past, have the given values in their by columns.
 func (s *Set) Count(rule int, by map[string]string) (alerts int) {
 	r := s.rules[rule]
 	for _, k := range r.matching(by) {
@@ -63,9 +33,9 @@ func (s *Set) Count(rule int, by map[string]string) (alerts int) {
 	return alerts
 }
 
-// Erase ends the alerts of a rule that have the given values in their ColumnLabels, and deletes their values and
-// history. The sequence number remains, because consumers keep the highest one and would ignore a later episode that
-// started again at 1.
+// Erase ends the alerts of a rule that have the given values in their by columns, and deletes their values and history.
+// The sequence number remains, because consumers keep the highest one and would ignore a later episode that started
+// again at 1.
 func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 	r := s.rules[rule]
 	keys := r.matching(by)
@@ -102,26 +72,8 @@ func (a instance) publishErasure(labels map[string]string, at int64) {
 	a.publish(t)
 }
 
-// matching returns the keys that have the given values in their ColumnLabels.
-func (r *ruleState) matching(labels map[string]string) []int32 {
-	by := maps.Clone(labels)
-	extra := map[int]string{} // the wanted values, by position in texts.extra
-	for _, c := range r.def.copiedColumns() {
-		if value, wanted := by[c.Label]; wanted {
-			extra[slices.Index(r.def.extra, c.Column)] = value
-			delete(by, c.Label)
-		}
-	}
-
-	return slices.DeleteFunc(r.def.matching(r.packed, by), func(k int32) bool {
-		for i, value := range extra { // unordered: all have to be there
-			if shown := r.peekTexts(k).extra; i >= len(shown) || shown[i] != value {
-				return true
-			}
-		}
-		return false
-	})
-}
+// matching returns the keys that have the given values in their by columns.
+func (r *ruleState) matching(by map[string]string) []int32 { return r.def.matching(r.packed, by) }
 
 // matching returns the indexes of the packed keys in all that have the given values in their by columns.
 func (c *compiled) matching(all []string, by map[string]string) (keys []int32) {

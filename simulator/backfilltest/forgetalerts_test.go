@@ -62,8 +62,7 @@ func TestForgetFindsAlertsByTheLineageOfTheirLabels(t *testing.T) {
 		"from: named, by: [vehicle]":  true,
 		"from: named, by: [name]":     true,
 
-		"from: '(SELECT time, bus AS id, passengers FROM STREAM bus)', by: [id]":                          true,
-		"from: '(SELECT *, upper(bus) AS x FROM STREAM bus)', by: [x], labels: {id: '{{ $labels.bus }}'}": true,
+		"from: '(SELECT time, bus AS id, passengers FROM STREAM bus)', by: [id]": true,
 
 		"from: others, by: [bus]": false,
 		"from: '(SELECT time, ''b3'' AS bus, passengers FROM STREAM bus)', by: [bus]": false,
@@ -84,6 +83,24 @@ func TestForgetFindsAlertsByTheLineageOfTheirLabels(t *testing.T) {
 		if got := s.rulesThatName("b4"); !slices.Equal(got, others) {
 			t.Errorf("%s: b4 has alerts of %v, want %v", rule, got, others)
 		}
+	}
+}
+
+// All buses share the alert, whose label shows one of them.
+func TestForgetSparesAnAlertThatDevicesShare(t *testing.T) {
+	s := newSite(t, 3, alertedTables)
+	s.setRules("alert: A, from: '(SELECT *, 1 AS city FROM STREAM bus)', by: [city], labels: {id: '{{ $labels.bus }}'}")
+	s.run(20)
+	before, _, _ := s.nodes[1].Alerts(0)
+	if len(before) != 1 {
+		t.Fatalf("the alerts are %v", before)
+	}
+
+	shown := before[0].Labels[slices.IndexFunc(before[0].Labels, func(l alert.Label) bool { return l.Name == "id" })]
+	_, err := s.Forget(s.t.Context(), "bus", map[string]string{"bus": shown.Value})
+	s.must(err)
+	if after, _, _ := s.nodes[1].Alerts(0); len(after) != 1 || after[0].Seq != before[0].Seq {
+		t.Errorf("after %s was forgotten, the alerts are %v, want %v", shown.Value, after, before)
 	}
 }
 
