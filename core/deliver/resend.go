@@ -285,7 +285,7 @@ func (db *databaseDriver) writeSlice(ctx context.Context, r *resending) error {
 		batches = r.address(db.sink, r.rowBatches(r.written, to, r.changed, db.logTime))
 		batches = db.newest.dropOutdated(batches)
 	} else {
-		batches = db.withoutForgotten(r.alertBatches(r.written, to, db.alertStates(), db.logTime))
+		batches = db.applyTombstones(r.alertBatches(r.written, to, db.alertStates(), db.logTime))
 	}
 
 	began := time.Now()
@@ -310,14 +310,26 @@ func (db *databaseDriver) writeSlice(ctx context.Context, r *resending) error {
 	return nil
 }
 
-// withoutForgotten removes the resent transitions that a tombstone covers. The page may have been read before results.db
+// applyTombstones removes the resent transitions that a tombstone covers. The page may have been read before results.db
 // erased them, and the sink may have been purged since.
-func (db *databaseDriver) withoutForgotten(batches []sinks.Batch) []sinks.Batch {
+//
+// It also dates the transitions of a device that has returned after its tombstone. Past transitions are resent with
+// their event time, which a backlog can put before the tombstone, where a repeated purge would delete them.
+func (db *databaseDriver) applyTombstones(batches []sinks.Batch) []sinks.Batch {
 	if db.w.d.opts.Forgotten == nil {
 		return batches
 	}
+
 	for _, t := range db.w.d.opts.Forgotten() {
 		batches = slices.DeleteFunc(batches, func(b sinks.Batch) bool { return t.Covers(&b.Alerts[0], b.Alerts[0].Index) })
+
+		after := t.Time + time.Millisecond.Microseconds() // the resolution of HBase
+		for i := range batches {
+			b, a := &batches[i], &batches[i].Alerts[0]
+			if b.HistoryOnly && b.Time < after && a.Index > t.Index && sinks.SelectsAlert(t.Rules, a.Group, a.Rule, a.Labels) {
+				b.Time = after
+			}
+		}
 	}
 	return batches
 }

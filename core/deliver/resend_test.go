@@ -33,7 +33,7 @@ type lastWins struct {
 	stored   map[string]string
 	keeps    time.Duration
 	onResent func()
-	alerts   []string // the IDs of the transitions that were resent
+	alerts   []sinks.Batch // the transitions that were resent
 }
 
 func (*lastWins) TakesResent() bool                     { return true }
@@ -48,7 +48,7 @@ func (d *lastWins) Write(_ context.Context, batches []sinks.Batch, _ uint64) err
 	for _, b := range batches {
 		store(d.stored, b)
 		if b.Resent && len(b.Alerts) > 0 {
-			d.alerts = append(d.alerts, b.Alerts[0].ID)
+			d.alerts = append(d.alerts, b)
 		}
 	}
 	if len(batches) > 0 && batches[0].Resent && d.onResent != nil {
@@ -220,16 +220,21 @@ func TestForgottenAlertsAreNotResent(t *testing.T) {
 	fire("forgotten", "7")
 	fire("other", "8")
 	device := engine.Selector{Name: "g/r", Key: map[string]string{"bus": "7"}}
-	s.database.set(func() { s.tombstones = []sinks.Tombstone{{Index: s.index, Rules: []engine.Selector{device}}} })
-	fire("later", "7")
+	tombstone := sinks.Tombstone{Index: s.index, Time: time.Now().UnixMicro(), Rules: []engine.Selector{device}}
+	s.database.set(func() { s.tombstones = []sinks.Tombstone{tombstone} })
+	fire("later", "7") // from a backlog: its event time precedes the tombstone
 
 	if !s.ob.Sync("db", []outbox.Span{{Table: sinks.Alerts, From: math.MinInt64, To: math.MaxInt64}}, time.Now().UnixMicro()) {
 		t.Fatal("the sync was refused")
 	}
 	s.recover()
 	s.database.set(func() {
-		if want := []string{"other", "later"}; !slices.Equal(s.database.alerts, want) {
-			t.Errorf("resent %q, want %q", s.database.alerts, want)
+		var got []string
+		for _, b := range s.database.alerts {
+			got = append(got, fmt.Sprint(b.Alerts[0].ID, " after the tombstone: ", b.Time > tombstone.Time))
+		}
+		if want := []string{"other after the tombstone: false", "later after the tombstone: true"}; !slices.Equal(got, want) {
+			t.Errorf("resent %q, want %q", got, want)
 		}
 	})
 }
