@@ -2,7 +2,6 @@ package core
 
 import (
 	"path/filepath"
-	"slices"
 
 	"signalbox/core/deliver"
 	"signalbox/core/deliver/leftover"
@@ -24,11 +23,7 @@ func (n *Node) purgers(p *parts) (workers []*purge.Worker) {
 				_, at := p.machine.Outbox().Stamp(sink.Name())
 				return at
 			},
-			Delivered: func(index uint64) bool {
-				return slices.ContainsFunc(p.delivery.Status(), func(s deliver.Status) bool {
-					return s.Name == sink.Name() && s.Active && (s.UpTo >= index || s.Lag == 0)
-				})
-			}}
+			Delivered: func(index uint64) bool { return p.delivery.Delivered(sink.Name(), index) }}
 
 		if watcher := p.watchers[sink.Name()]; watcher != nil {
 			w.Exclusive = watcher.Exclusive

@@ -317,6 +317,12 @@ func (d *Delivery) Selections() map[string][]string {
 	return out
 }
 
+// Delivered reports whether this node writes to a sink, and has passed a log entry. No write that began before that
+// entry is then in flight. A lag of 0 would not prove this, because resending continues while no output waits.
+func (d *Delivery) Delivered(sink string, index uint64) bool {
+	return slices.ContainsFunc(d.Status(), func(s Status) bool { return s.Name == sink && s.Active && s.UpTo >= index })
+}
+
 // Status describes the sinks.
 func (d *Delivery) Status() []Status {
 	newest := d.opts.Source.Outbox().Stats().Newest

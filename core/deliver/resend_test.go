@@ -239,6 +239,28 @@ func TestForgottenAlertsAreNotResent(t *testing.T) {
 	})
 }
 
+// A forget may have no output. Its purge must still wait, or the write in flight would bring deleted data back.
+func TestAnEntryIsNotDeliveredWhileAnEarlierResendIsInFlight(t *testing.T) {
+	s := newSite(t, time.Hour, -1)
+	s.index++
+	s.ob.Append(s.index, time.Now().UnixMicro(), nil, []alert.Transition{{ID: "a", Seq: 1, To: alert.Firing, At: s.oldest}})
+
+	writing, mayEnd := make(chan struct{}), make(chan struct{})
+	s.database.set(func() { s.database.onResent = func() { close(writing); <-mayEnd } })
+	if !s.ob.Sync("db", []outbox.Span{{Table: sinks.Alerts, From: math.MinInt64, To: math.MaxInt64}}, time.Now().UnixMicro()) {
+		t.Fatal("the sync was refused")
+	}
+
+	<-writing
+	s.index++
+	s.ob.Append(s.index, time.Now().UnixMicro(), nil, nil)
+	if s.delivery.Delivered("db", s.index) {
+		t.Error("the entry counts as delivered during the write")
+	}
+	close(mayEnd)
+	s.await("the entry", func() bool { return s.delivery.Delivered("db", s.index) })
+}
+
 func fillGap(t *testing.T, s *site) {
 	const rows = 24_000 // several pages
 	s.emit(rows, 100, false)
