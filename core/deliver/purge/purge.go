@@ -66,8 +66,8 @@ type Worker struct {
 	Rewound func() uint64
 
 	done progress
-	// appliedAhead lists the tombstones after done.Forgotten that were applied while an earlier one failed.
-	appliedAhead []uint64
+	// rowsAhead and alertsAhead list the tombstones beyond done that were applied while an earlier one failed.
+	rowsAhead, alertsAhead []uint64
 
 	// began has a token for each updating table, which changes when the table starts empty: see engine.Lives.
 	// version is the version of the declarations that began belongs to, and since is the log entry at which this
@@ -86,13 +86,13 @@ type Worker struct {
 
 // progress is the content of the file at Worker.Path.
 type progress struct {
-	Forgotten uint64            `json:"forgotten"`         // all tombstones up to this log entry are applied
+	Forgotten uint64            `json:"forgotten"`         // the tombstones up to this log entry are applied to rows
 	Began     map[string]string `json:"began"`             // the last handled value of Worker.began, by table
 	Rewound   uint64            `json:"rewound,omitempty"` // the last result of Worker.Rewound
 	Resets    map[string]reset  `json:"resets,omitempty"`  // the last reset of each table
 
-	// Alerts says that Forgotten also holds for alerts. Releases before 0.10.0 purged only rows.
-	Alerts bool `json:"alerts"`
+	// ForgottenAlerts is Forgotten for alerts. Releases before 0.10.0 purged only rows.
+	ForgottenAlerts uint64 `json:"forgotten_alerts"`
 }
 
 // reset records the purge of a table that started empty, so that it can be repeated if the database loses writes. A
@@ -175,23 +175,23 @@ func (w *Worker) step(ctx context.Context) (err error) {
 		w.done.Resets = map[string]reset{}
 		text, _ := os.ReadFile(w.Path) // without the file, all tombstones are applied again
 		_ = json.Unmarshal(text, &w.done)
-		if !w.done.Alerts {
-			w.done.Alerts = true
-			w.done.Forgotten = 0
-		}
 	}
 
 	// A database that has lost writes may be back at a state from before any purge, so all purges are repeated.
 	if w.Rewound != nil && w.Rewound() != w.done.Rewound {
 		w.done.Rewound = w.Rewound()
 		w.done.Forgotten = 0
-		w.appliedAhead = nil
+		w.done.ForgottenAlerts = 0
+		w.rowsAhead = nil
+		w.alertsAhead = nil
 	}
 
 	w.scanBlocked = nil
 	w.skippedResets = nil
 	w.skippedForgets = nil
-	return errors.Join(w.reset(ctx), w.forget(ctx))
+	return errors.Join(w.reset(ctx),
+		w.forget(ctx, w.forgetRows, &w.done.Forgotten, &w.rowsAhead),
+		w.forget(ctx, w.forgetAlerts, &w.done.ForgottenAlerts, &w.alertsAhead))
 }
 
 // reset purges the former rows of each table of current values that has started empty since the last step. It also
@@ -250,31 +250,32 @@ func (w *Worker) reset(ctx context.Context) error {
 	return w.scanBlocked
 }
 
-// forget applies the tombstones that have been delivered, oldest first, and returns the first error. The stored
-// progress never passes a tombstone that has failed.
-func (w *Worker) forget(ctx context.Context) (failed error) {
+// forget applies the tombstones after done that have been delivered, oldest first, and returns the first error. done
+// never passes a tombstone that has failed, and ahead lists the later ones that have succeeded.
+func (w *Worker) forget(ctx context.Context, apply func(context.Context, sinks.Tombstone) error,
+	done *uint64, ahead *[]uint64) (failed error) {
 	for _, t := range w.State.Tombstones() {
-		if t.Index <= w.done.Forgotten {
+		if t.Index <= *done {
 			continue
 		}
 		if !w.Delivered(t.Index) {
 			break
 		}
 
-		if !slices.Contains(w.appliedAhead, t.Index) {
-			if err := w.forgetDevice(ctx, t); err != nil { // later tombstones are still applied
+		if !slices.Contains(*ahead, t.Index) {
+			if err := apply(ctx, t); err != nil { // later tombstones are still applied
 				failed = cmp.Or(failed, err)
 				continue
 			}
 			if failed != nil {
-				w.appliedAhead = append(w.appliedAhead, t.Index)
+				*ahead = append(*ahead, t.Index)
 			}
 		}
 
 		if failed != nil {
 			continue
 		}
-		w.done.Forgotten = t.Index
+		*done = t.Index
 		if err := w.save(); err != nil {
 			return err
 		}
@@ -282,9 +283,9 @@ func (w *Worker) forget(ctx context.Context) (failed error) {
 	return failed
 }
 
-// forgetDevice purges a device from all tables of its tombstone, and from the alerts. It continues after a table has
-// failed, and returns the first error.
-func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed error) {
+// forgetRows purges a device from all tables of its tombstone. It continues after a table has failed, and returns the
+// first error.
+func (w *Worker) forgetRows(ctx context.Context, t sinks.Tombstone) (failed error) {
 	for _, rows := range t.Tables {
 		if len(rows.Key) == 0 {
 			continue
@@ -303,7 +304,7 @@ func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed er
 			}
 		}
 	}
-	return cmp.Or(failed, w.forgetAlerts(ctx, t))
+	return failed
 }
 
 // forgetAlerts purges the alerts of a tombstone.

@@ -65,22 +65,30 @@ func TestAPurgeWaitsForDeliveryAndIsRetriedUntilItSucceeds(t *testing.T) {
 	step(20)
 }
 
-// The progress file of 0.9.0 does not cover alerts.
-func TestAlertsOfDevicesThatWereForgottenEarlierArePurged(t *testing.T) {
+// The progress file of 0.9.0 does not cover alerts. Every step runs after a restart.
+func TestAlertsArePurgedWithoutScanningTheRowsAgain(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "progress")
 	if err := os.WriteFile(path, []byte(`{"forgotten":20,"began":{"now":"first"}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	device := engine.Selector{Name: "fleet/Full", Key: map[string]string{"bus": "7"}}
-	c := &cluster{began: "first", tombstones: []sinks.Tombstone{{Index: 20, Rules: []engine.Selector{device}}}}
-
-	for range 2 { // the second time after a restart
+	key := map[string]string{"bus": "7"}
+	c := &cluster{began: "first", tombstones: []sinks.Tombstone{{Index: 20,
+		Tables: []engine.Selector{{Name: "trips", Key: key}}, Rules: []engine.Selector{{Name: "fleet/Full", Key: key}}}}}
+	step := func(want ...string) {
+		t.Helper()
+		c.purged = nil
 		w := &Worker{Sink: c, State: c, Path: path, Current: func() bool { return true },
 			Delivered: func(uint64) bool { return true }}
-		if err := w.step(t.Context()); err != nil || !slices.Equal(c.purged, []string{sinks.Alerts}) {
-			t.Errorf("purged %q, want the alerts once: %v", c.purged, err)
+		if err := w.step(t.Context()); !errors.Is(err, c.failure) || !slices.Equal(c.purged, want) {
+			t.Errorf("purged %q, want %q: %v", c.purged, want, err)
 		}
 	}
+
+	c.failure = errors.New("no privilege")
+	step(sinks.Alerts)
+	c.failure = nil
+	step(sinks.Alerts)
+	step()
 }
 
 func TestAResetDeletesOnlyCurrentValues(t *testing.T) {
