@@ -72,12 +72,8 @@ func (e *Engine) ddlState() *ddl.State {
 		p.Suspended = p.Quota.Hint()
 	}
 
-	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Parking: e.features().Has(feature.Parking),
-		Level: &e.level, Now: e.tick, StoredResults: e.features().Has(feature.StoredResults),
-		UntimedRules: e.features().Has(feature.UntimedRules), NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
-	s.Repairs = e.features().Has(feature.Repairs)
-	s.MovedRows = e.features().Has(feature.MovedRows)
-	s.Dropped = e.dropped
+	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Level: &e.level, Now: e.tick,
+		NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness, Dropped: e.dropped}
 	if e.features().Has(feature.OptionalHealthColumns) {
 		s.HealthColumns = len(HealthSchema.Fields)
 	}

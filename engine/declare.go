@@ -10,7 +10,6 @@ import (
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/engine/stream/results"
-	"signalbox/internal/feature"
 )
 
 // addRelation creates the running relation for the declaration d and adds it to a catalog. The relation inherits the
@@ -129,7 +128,7 @@ func (e *Engine) streamOptions(r *relation) stream.Options {
 		MaxCost: e.opt.MaxCost, ReviseEvery: e.opt.ReviseEvery,
 		FinalRows: e.opt.FinalRows, WindowRows: e.opt.WindowRows, ListPartly: e.opt.RingRows > 0,
 		Salt: r.IDSalt, CurrentMaxKeys: &e.opt.MaxKeys,
-	}).WithFeatures(feature.Live(&e.level))
+	})
 }
 
 // onlyFiltersStream reports whether a query only filters and projects the rows of one stream. Each of its result rows

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"signalbox/internal/feature"
 )
 
 func silentRule() Rule {
@@ -20,7 +22,7 @@ func TestSilenceHasTheLabelsOfTheLastReading(t *testing.T) {
 		r := silentRule()
 		r.Expr = c.expr
 		s := newSet(t, r)
-		s.Level = func() int { return c.level }
+		s.Attach(detached{}, feature.At(c.level))
 		s.Observe(0, rowsOf(row{"a", second, null, null, "7"}, row{"a", 2 * second, null, null, "8"}, row{"a", 3 * second, null, null, "NULL"}), Observation{})
 		s, err := DecodeSet(s.Encode(nil), Options{})
 		if err != nil {
@@ -64,7 +66,7 @@ func TestAnAgentThatLagsIsNotAway(t *testing.T) {
 		present, away bool
 	}{{2, 90, true, false}, {2, 90, false, true}, {2, 5, true, true}, {1, 90, true, true}} {
 		s := newSet(t, silentRule())
-		s.Level, s.Present, s.Heard = func() int { return c.level }, func(int) bool { return c.present }, func(int, string) int64 { return c.heard * second }
+		s.Attach(&scene{offline: !c.present, frontier: c.heard * second}, feature.At(c.level))
 		s.Observe(0, rowsOf(row{"a", second, null, null, "7"}), Observation{Agent: func(int) string { return "shop" }})
 		if why := s.Advance(200 * second)[0].Reason; strings.Contains(why, "shop is away") != c.away {
 			t.Errorf("%+v: %q", c, why)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"signalbox/engine/column/codec"
+	"signalbox/internal/feature"
 )
 
 func act(t *testing.T, s *Set, c Action, now int64) (string, []Transition) {
@@ -74,7 +75,7 @@ func TestSilenceAckAndClose(t *testing.T) {
 // What still fires is reported when a silence ends; before level 2 only what began during it.
 func TestSilenceEnds(t *testing.T) {
 	s := newSet(t, testRule())
-	s.Level = func() int { return 1 }
+	s.Attach(detached{}, feature.At(1))
 	expect(t, s.Observe(0, rowsOf(row{"before", 0, yes, null, ""}), Observation{}), "before:inactive>firing@0")
 	act(t, s, Action{Do: DoSilence, Match: []string{"k=~.*"}, For: 600 * second}, 100*second)
 	act(t, s, Action{Do: DoSilence, Match: []string{"k=two"}, For: 900 * second}, 100*second)
@@ -84,7 +85,7 @@ func TestSilenceEnds(t *testing.T) {
 	expect(t, s.Advance(700*second), "one:firing>firing@700")
 	_, changed := act(t, s, Action{Do: DoUnsilence, Silence: 2}, 800*second)
 	expect(t, changed, "two:firing>firing@800")
-	s.Level = nil
+	s.Attach(detached{}, detachedFeatures)
 	act(t, s, Action{Do: DoSilence, Match: []string{"k=before"}, For: 600 * second}, 900*second)
 	s.Expire(1500 * second)
 	expect(t, s.takeTransitions(), "before:firing>firing@1500")

@@ -10,6 +10,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/sql"
+	"signalbox/internal/feature"
 )
 
 const second = int64(1_000_000)
@@ -57,6 +58,14 @@ func testRule() Rule {
 		Labels:      []Label{{"severity", "page"}},
 		Annotations: []Label{{"summary", `Bus {{ $labels.k }} on {{ $labels.route }} has {{ $value }} ({{ printf "%.1f" $value }})`}}}
 }
+
+// fading is an Environment in which alerts may end when no data arrives.
+type fading struct {
+	detached
+	fades bool
+}
+
+func (f fading) Fades(int) bool { return f.fades }
 
 func newSet(t *testing.T, rules ...Rule) *Set {
 	t.Helper()
@@ -188,7 +197,7 @@ func TestAnEventIsToldAsItWas(t *testing.T) {
 		r := testRule()
 		r.KeepFiringFor, r.Resolve = 10*second, c.resolve
 		s := newSet(t, r)
-		s.Level = func() int { return c.level }
+		s.Attach(detached{}, feature.At(c.level))
 		shown := []string{}
 		for _, key := range []string{"now", "history"} {
 			o := Observation{Replayed: key == "history"}
@@ -220,7 +229,7 @@ func TestNoDataIsNoEnd(t *testing.T) {
 		end, why string
 	}{{2, false, "no-data", ""}, {2, true, "resolved", "no reading for 5m"}, {1, false, "resolved", "no reading for 5m"}} {
 		s := newSet(t, r)
-		s.Level, s.Fades = func() int { return c.level }, func(int) bool { return c.fades }
+		s.Attach(fading{fades: c.fades}, feature.At(c.level))
 		expect(t, s.Observe(0, rowsOf(row{"a", 0, yes, no, ""}, row{"a", 30 * second, null, no, ""}, row{"rare", 0, no, no, ""}, row{"rare", 100 * second, yes, no, ""}), how),
 			"a:inactive>firing@0 rare:inactive>firing@100")
 		got := s.Advance(1000 * second)

@@ -1,37 +1,12 @@
 package alert
 
-import "signalbox/internal/feature"
-
-// Features says which behaviour the cluster's feature level has enabled. Each feature implies those before it. The list
-// covers the releases up to 0.6.0.
-type Features struct {
-	// NoData keeps the alert of a silent device instead of resolving it. It also keeps texts through edits and silence.
-	NoData bool
-	// Frontiers lets the newest reading of a backlog decide the state, and tracks the agents behind the rows of tables.
-	Frontiers bool
-	// Episodes describes an alert by the readings that met its condition, merges backlogs, and does not count downtime
-	// towards the for duration.
-	Episodes bool
-	// Unconfirmed lets the for duration keep running during silence, unless Rule.Offline says to wait. A backlog also
-	// corrects the time at which an episode fired.
-	Unconfirmed bool
-	// DeviceTime runs timers by the clock of each device, and classifies overtaken and repeated timestamps.
-	DeviceTime bool
-	// RepeatTexts lets an unchanged repeat update the value, labels and annotations of an active alert.
-	RepeatTexts bool
-	// NewestRow lets the newest row of a key decide its live state, however late it comes.
-	NewestRow bool
-	// NewSeverities lets a flapping alert report a severity that it has not reported yet.
-	NewSeverities bool
-	// RenamedRules keeps the alerts of a rule that is only renamed.
-	RenamedRules bool
-	// LaterSilences lets a silence start in the future.
-	LaterSilences bool
-}
+import (
+	"signalbox/engine/column"
+	"signalbox/internal/feature"
+)
 
 // Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.
 type Environment interface {
-	Features() Features
 	// Heard returns the time up to which an agent has sent everything for a rule, or math.MaxInt64 if the sources do
 	// not track agents.
 	Heard(rule int, agent string) int64
@@ -49,28 +24,31 @@ type Environment interface {
 	Windowed(rule int) bool
 	// Clocked reports whether a rule uses now(), and therefore also evaluates devices that send nothing.
 	Clocked(rule int) bool
+	// Reread returns the rows of a kept reading as of now, or nil if the value of the rule does not change with time.
+	Reread(rule int, reading []byte) *column.Batch
 }
 
-// Attach gives a Set its Environment. The Set then ignores its callback fields.
-func (s *Set) Attach(env Environment) { s.AttachSources(env, featureAdapter{env}) }
-
-// sources is an Environment without its Features.
-type sources interface {
-	Heard(rule int, agent string) int64
-	Frontier(rule int, agent string) int64
-	Vehicle(rule int, agent string) bool
-	Present(rule int) bool
-	Owes(rule int, agent string, before int64) bool
-	Fades(rule int) bool
-	Windowed(rule int) bool
-	Clocked(rule int) bool
-}
-
-// AttachSources is Attach for the engine, whose features go beyond the fields of Features.
-func (s *Set) AttachSources(env sources, features feature.Set) {
+// Attach gives a Set its Environment, and the features of the cluster.
+func (s *Set) Attach(env Environment, features feature.Set) {
 	s.env = env
 	s.features = features
 }
+
+// detached is the Environment of a Set before Attach. It tracks no agents, and knows nothing special about any rule.
+type detached struct{}
+
+func (detached) Heard(int, string) int64          { return never }
+func (detached) Frontier(int, string) int64       { return never }
+func (detached) Vehicle(int, string) bool         { return false }
+func (detached) Present(int) bool                 { return false }
+func (detached) Owes(int, string, int64) bool     { return false }
+func (detached) Fades(int) bool                   { return false }
+func (detached) Windowed(int) bool                { return false }
+func (detached) Clocked(int) bool                 { return false }
+func (detached) Reread(int, []byte) *column.Batch { return nil }
+
+// detachedFeatures are those of a Set before Attach. Later features need to know about agents and the clock.
+var detachedFeatures = feature.At(feature.DeviceWatermarks.Level())
 
 func (r *ruleState) features() feature.Set { return r.set.features }
 

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"signalbox/internal/feature"
 )
 
 // Rows that come one at a time are never skipped, which makes them the reference.
@@ -15,8 +17,8 @@ func TestSkippingQuietRunsChangesNothing(t *testing.T) {
 			rule.Resolve, rule.AbsentFor, rule.Annotations = "passengers < 10", 4*second, nil
 		}
 		whole, single := newSet(t, rule), newSet(t, rule)
-		whole.Attach(&scene{frontier: never})
-		single.Attach(&scene{frontier: never})
+		whole.Attach(&scene{frontier: never}, feature.At(feature.NewestRow.Level()))
+		single.Attach(&scene{frontier: never}, feature.At(feature.NewestRow.Level()))
 		for now := scriptStart; now < scriptStart+600*second; now += 12 * second {
 			var rows []row
 			for _, key := range []string{"a", "b"} {

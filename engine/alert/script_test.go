@@ -36,11 +36,6 @@ type scene struct {
 	suffix   string // of the name of the rule
 }
 
-func (s *scene) Features() Features {
-	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true, DeviceTime: true,
-		RepeatTexts: true, NewestRow: true, LaterSilences: true, RenamedRules: true, NewSeverities: true}
-}
-
 func (s *scene) Heard(int, string) int64 { return s.frontier }
 
 func (s *scene) Frontier(int, string) int64 { return s.frontier }
@@ -56,6 +51,8 @@ func (s *scene) Fades(int) bool { return false }
 func (s *scene) Windowed(int) bool { return false }
 
 func (s *scene) Clocked(int) bool { return false }
+
+func (s *scene) Reread(int, []byte) *column.Batch { return nil }
 
 func (s *scene) must(err error) {
 	s.t.Helper()
@@ -186,7 +183,7 @@ func (s *scene) step(at, verb string, args []string) {
 	var err error
 	s.set, err = DecodeSet(s.set.Encode(nil), Options{})
 	s.must(err)
-	s.set.AttachSources(s, feature.At(feature.NewestLevel))
+	s.set.Attach(s, feature.At(feature.NewestLevel))
 }
 
 // result describes the transitions since the last event, the open episodes if asked for, and the phase.
@@ -257,7 +254,7 @@ func (s *scene) run(line string) string {
 		return line
 	case words[0] == "rule" || words[0] == "table":
 		*s = scene{t: s.t, set: newSet(s.t), now: scriptStart, frontier: scriptStart, table: words[0] == "table"}
-		s.set.AttachSources(s, feature.At(feature.NewestLevel))
+		s.set.Attach(s, feature.At(feature.NewestLevel))
 		s.set.Watch("bus", s.now)
 		s.declare(strings.Join(words[1:], " "))
 		return line

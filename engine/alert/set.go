@@ -45,30 +45,11 @@ type Stats struct {
 }
 
 // Set evaluates a list of rules. It is not safe for concurrent use.
-//
-// Its callback fields stand in for an Environment until Attach is called. They cannot enable later Features.
 type Set struct {
-	// Heard returns the time up to which an agent has sent everything for a rule. If it is nil, agents are not tracked.
-	Heard func(rule int, agent string) int64
-	// Present reports whether all agents of a rule are connected. If it is nil, that is unknown.
-	Present func(rule int) bool
-	// Level returns the feature level of the engine. If it is nil, the newest level applies.
-	Level func() int
-	// Episodes reports whether feature.AlertEpisodes is enabled. If it is nil, the feature is disabled.
-	Episodes func() bool
-	// Clocked reports whether a rule uses now(), and therefore also evaluates devices that send nothing. If it is nil,
-	// no rule does.
-	Clocked func(rule int) bool
-	// Owes reports whether an agent still has undelivered readings from before a time. If it is nil, no agent has.
-	Owes func(rule int, agent string, before int64) bool
-	// Fades reports whether the alerts of a rule end when no data arrives. If it is nil, they do not. Before feature
-	// level 2, they always do.
-	Fades func(rule int) bool
-
 	// Oldest is the event time (µs) before which a reading that arrives now is historical. The caller keeps it current.
 	Oldest int64
 
-	env      sources
+	env      Environment
 	features feature.Set
 	opt      Options
 	rules    []*ruleState
@@ -96,7 +77,7 @@ func NewSet(rules []Rule, opt Options) (*Set, error) {
 	}
 
 	s := &Set{opt: opt, watched: map[string]int64{}}
-	s.Attach(fieldEnvironment{s})
+	s.Attach(detached{}, detachedFeatures)
 
 	seen := map[[2]string]bool{}
 	for _, r := range rules {

@@ -5,7 +5,7 @@ import "testing"
 func TestOlderAgentsAcceptACompressedTable(t *testing.T) {
 	plan := func(level int, text string) *Plan {
 		t.Helper()
-		s := &State{Catalog: &Catalog{}, Level: &level, StoredResults: level > 3}
+		s := &State{Catalog: &Catalog{}, Level: &level}
 		p, err := s.Plan(Change{SQL: []File{{Text: "CREATE STREAM m (time TIMESTAMP);" + text}}})
 		if err != nil {
 			t.Fatal(err)

@@ -24,25 +24,18 @@ type State struct {
 	Level     *int   // the feature level; a pointer, so that queries follow it when it rises
 	Now       int64  // the time (µs) that 'now' stands for in a new query
 	NullTimes bool   // rows without event time are kept
-	Parking   bool   // streams may have the option ParkedWhen
 	Lateness  int64  // the default allowed_lateness (µs) of the streaming tables that can have one
 
 	// HealthColumns is how many leading columns of HealthStream can make a column name ambiguous. 0 means all of them.
 	HealthColumns int
-	// StoredResults enables compress_after, Relation.Edits and Relation.Expires.
-	StoredResults bool
-	// UntimedRules lets a rule read a table without an event time, as if it had time: now().
-	UntimedRules bool
-	// Repairs enables the option late_data.
-	Repairs bool
-	// MovedRows enables Relation.IDSalt.
-	MovedRows bool
 	// Dropped are the tables whose rows a new table of the same name would find in databases.
 	Dropped []Dropped
 
 	// borrowsFunctions says that the functions are those of another catalog, so only those that are called must be valid.
 	borrowsFunctions bool
 }
+
+func (s *State) features() feature.Set { return feature.Live(s.Level) }
 
 // Throughout the planner, old is a relation of the running catalog, and r its replacement in the next one. A step is
 // the entry of the Plan that tells the user what happens to one declaration. A set is the name under which declarations

@@ -61,7 +61,7 @@ func New(host Host) *Runner {
 
 func (r *Runner) use(set *alert.Set) {
 	r.set = set
-	set.AttachSources(environment{r}, r.host.Features())
+	set.Attach(environment{r}, r.host.Features())
 }
 
 // Set returns the set that holds the alerts.

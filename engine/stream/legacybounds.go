@@ -223,7 +223,9 @@ func (o *sessionOp) lowOfCall(e expr.Expr, i int) lowFunc {
 // agents; it is "" if there is none. From feature level 9 on, the catalog has the properties of each table instead.
 func (p *Pipeline) Bounded(find func(name string) Upstream) (columns []bool, stalledBy string) {
 	const someTime = 1_800_000_000_000_000
-	p.opt.ChainedWatermarks = func() bool { return true }
+	if !p.features().Has(feature.ChainedWatermarks) {
+		p.opt.Current = new(feature.ChainedWatermarks.Level())
+	}
 	p.watermark = someTime
 
 	for _, sc := range p.scans {

@@ -62,7 +62,7 @@ func compileQuery(t *testing.T, text string, mode plan.Mode) *Pipeline {
 		Recompute: func(n plan.Node, _ func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
 			return static(n)
 		},
-	}.WithFeatures(feature.At(feature.NewestLevel)))
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,6 @@ import (
 	"signalbox/engine/plan"
 	"signalbox/engine/plan/joinside"
 	"signalbox/engine/plan/property"
-	"signalbox/internal/feature"
 )
 
 // Origin identifies the batch of an agent that a row arrived in.
@@ -218,13 +217,6 @@ type Result struct {
 
 // Options configure a pipeline.
 type Options struct {
-	Switches
-	// RevisedReaders reports whether that feature of the engine is enabled. nil means that it is not.
-	RevisedReaders func() bool
-	// Lookbacks and SettledUpdates are the features of package engine with these names.
-	Lookbacks, SettledUpdates Switch
-
-	features       feature.Set // see WithFeatures
 	watchLookbacks func(Lookback)
 	context        *property.Context // see WithContext
 
@@ -260,8 +252,6 @@ type Options struct {
 	StaticVersion func(n plan.Node) uint64
 	// Prepared returns the static side of a join, or nil if the join has to build it. May be nil.
 	Prepared func(joinside.Spec) *joinside.Side
-	// CostlyJoinKeys reports whether that feature of the engine is enabled.
-	CostlyJoinKeys Switch
 	// Rows returns the current rows of a streaming table.
 	Rows func(table string) (*column.Batch, []RowID, error)
 	// Recompute evaluates a whole query over tables; it leaves out rows that fail.

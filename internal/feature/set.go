@@ -1,6 +1,6 @@
 package feature
 
-// Set says which features are enabled. Besides At and Live, only the adapters of released options implement it.
+// Set says which features are enabled. At and Live are its implementations.
 type Set interface {
 	Has(Feature) bool
 }
