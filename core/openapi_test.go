@@ -172,7 +172,7 @@ func (d *described) dataRoutes() {
 	d.event(events, "alert", "AlertTransition")
 
 	d.post("/v1/alerts", `{"do": "silence", "match": ["alertname=Full"], "for": "1h"}`)
-	_, err = admin.New(d.base).Act(d.t.Context(), api.Care{Do: "ack", Match: []string{"alertname=Full"}})
+	_, err = admin.New(d.base).Act(d.t.Context(), api.Action{Do: "ack", Match: []string{"alertname=Full"}})
 	d.must(err)
 	rows, err := admin.New(d.base).QueryParams(d.t.Context(), "SELECT * FROM vehicle_positions WHERE vehicle_id = ?", "bus1")
 	if err != nil || len(rows.Rows) != 1 {

@@ -37,14 +37,6 @@ type BranchOptions struct {
 	Stored []Backfill
 }
 
-// Branch makes a branch whose tables all lack the readings up to since.
-//
-// Deprecated: use NewBranch.
-func (p *Plan) Branch(next bool, names []string, since int64,
-	evicted func(string, *column.Batch, []RowID, []uint32)) (*Engine, error) {
-	return p.NewBranch(BranchOptions{Next: next, Names: names, Since: func(string) int64 { return since }, Evicted: evicted})
-}
-
 // NewBranch makes an empty engine that runs some declarations and everything that they read. When it is fed with
 // history, it produces what these declarations would have produced from those readings.
 func (p *Plan) NewBranch(o BranchOptions) (*Engine, error) {

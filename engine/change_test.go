@@ -172,7 +172,7 @@ func TestLearnsInPlaceOfAStaticTable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	past, err := p.Branch(true, []string{"x"}, 0, nil)
+	past, err := p.NewBranch(engine.BranchOptions{Next: true, Names: []string{"x"}, Since: func(string) int64 { return 0 }})
 	if err != nil {
 		t.Fatal(err)
 	}

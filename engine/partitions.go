@@ -195,13 +195,6 @@ func (s *Spared) Selects(rows *column.Batch, time string) func(row int) bool {
 	}
 }
 
-// GraftPartitions is GraftPartitionsFrom for a branch that has seen all readings.
-//
-// Deprecated: use GraftPartitionsFrom.
-func (e *Engine) GraftPartitions(branch *Engine, table string, groups Groups, spared *Spared) {
-	e.GraftPartitionsFrom(branch, math.MinInt64, table, groups, spared)
-}
-
 // GraftPartitionsFrom replaces the state of a table's OVER with the state from a branch that has seen the readings from
 // an event time on. It affects only the partitions that are in the groups and not spared. It emits nothing.
 func (e *Engine) GraftPartitionsFrom(branch *Engine, from int64, table string, groups Groups, spared *Spared) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
@@ -146,16 +145,6 @@ func (e *Engine) Rewrite(c Changes) {
 		}
 		return room >= 0
 	}))
-}
-
-// Accepted calls use for each reading of a batch that its stream accepts.
-//
-// Deprecated: use Accept.
-func (e *Engine) Accepted(in *StreamBatch, use func(rows *column.Batch, row int)) {
-	rows, accepted := e.Accept(in)
-	for _, row := range accepted {
-		use(rows, int(row))
-	}
 }
 
 // Missed counts the rows that came too late for a table, and that no refresh has dealt with. It is kept from feature

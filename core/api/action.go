@@ -36,16 +36,6 @@ type ActionDone struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// Care is the former name of Action.
-//
-// Deprecated: use Action.
-type Care = Action
-
-// CareDone is the former name of ActionDone.
-//
-// Deprecated: use ActionDone.
-type CareDone = ActionDone
-
 // Silence is one silence of GET /v1/alerts.
 type Silence struct {
 	ID    uint64 `json:"id"`

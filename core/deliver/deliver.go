@@ -72,16 +72,6 @@ type Submitter interface {
 	Submit(ctx context.Context, it fsm.Item) (fsm.Result, error)
 }
 
-// Copier is a sink that can be filled from another node's copy, when the outbox no longer holds what it missed.
-//
-// Deprecated: use sinks.Copier, which has the same methods.
-type Copier interface {
-	// CopyTo writes a point-in-time copy to path. If at is not nil, it is called at that point, and the sink writes
-	// nothing until it returns.
-	CopyTo(ctx context.Context, path string, at func() error) (upTo uint64, err error)
-	Install(ctx context.Context, path string) (upTo uint64, err error)
-}
-
 // Options of a Delivery.
 type Options struct {
 	Node       string

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"text/template"
-	"text/template/parse"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -102,11 +101,6 @@ func compileTemplate(text string) (*alerttemplate.Template, error) {
 	}
 	return t, nil
 }
-
-// Bounded rejects a template that calls other templates, or that ranges over anything but the names in over.
-//
-// Deprecated: It bounds neither memory nor time. Rules and receivers check their templates themselves.
-func Bounded(n parse.Node, over ...string) error { return alerttemplate.CheckLoops(n, over...) }
 
 // number is the type of a numeric $value. It compares and formats as a float, and prints without an exponent.
 type number float64

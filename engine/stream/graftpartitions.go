@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"math"
 	"slices"
 
 	"signalbox/engine/column"
@@ -27,13 +26,6 @@ func (p *Pipeline) GraftsPartitions() bool {
 // PartitionTest selects partitions of an OVER. It gets their keys, one row per partition, and returns a predicate on
 // those rows.
 type PartitionTest func(over *plan.Analytic, keys *column.Batch) func(row int) bool
-
-// GraftPartitions is GraftPartitionsFrom for a source that has seen all readings.
-//
-// Deprecated: use GraftPartitionsFrom.
-func (p *Pipeline) GraftPartitions(source *Pipeline, replaced PartitionTest) {
-	p.GraftPartitionsFrom(source, math.MinInt64, replaced)
-}
 
 // GraftPartitionsFrom replaces some partitions of each OVER, with their waiting rows, by those of source. source runs
 // the same query, and has seen the readings from the event time from on. Without state_ttl, partitions that have been

@@ -25,12 +25,10 @@ type JobMark struct {
 }
 
 // MarkJob sets the mark for the next Append.
-func (o *Outbox) MarkJob(mark JobMark) { o.changeMark(func(m *JobMark) { *m = mark }) }
-
-func (o *Outbox) changeMark(change func(*JobMark)) {
+func (o *Outbox) MarkJob(mark JobMark) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	change(&o.nextJob)
+	o.nextJob = mark
 }
 
 // recordKind returns the kind of record for the change with this ordinal in the entry.
@@ -87,28 +85,3 @@ func applyMarks(batches []sinks.Batch, marks []volatileMark) {
 		}
 	}
 }
-
-// MarkBackfill names the changes of an import or a backfill, with which the next Append begins.
-//
-// Deprecated: use MarkJob.
-func (o *Outbox) MarkBackfill(_ uint64, changes []engine.Changes) {
-	o.changeMark(func(m *JobMark) {
-		m.Changes = len(changes)
-		m.Backfill = true
-	})
-}
-
-// MarkRewritten says that the first n changes of the next Append are those of an import or a refresh.
-//
-// Deprecated: use MarkJob.
-func (o *Outbox) MarkRewritten(n int) {
-	o.changeMark(func(m *JobMark) {
-		m.Changes = n
-		m.Replaces = true
-	})
-}
-
-// MarkJobRows says that all changes of the next Append are those of a job.
-//
-// Deprecated: use MarkJob.
-func (o *Outbox) MarkJobRows() { o.changeMark(func(m *JobMark) { m.Alone = true }) }

@@ -21,7 +21,7 @@ func TestJobRowsLeaveBeforeLiveRows(t *testing.T) {
 		table, rows := "live", column.NewBatch(schema, 1)
 		if index%2 == 0 {
 			table = strings.Repeat("recomputed", 200)
-			o.MarkJobRows()
+			o.MarkJob(JobMark{Alone: true})
 		}
 		rows.AppendRow(column.Str(table))
 		o.Append(index, 1, []engine.Changes{{Table: table[:4], Rows: rows, IDs: []engine.RowID{{}},
@@ -55,7 +55,7 @@ func TestSmallJobsDoNotMultiplySegments(t *testing.T) {
 	rows.AppendRow(column.Str("x"))
 	for index := uint64(1); index <= 1000; index++ {
 		if index%2 == 0 {
-			o.MarkJobRows()
+			o.MarkJob(JobMark{Alone: true})
 		}
 		o.Append(index, 1, []engine.Changes{{Table: "t", Rows: rows, IDs: []engine.RowID{{}}, Revisions: []uint32{1}}}, nil)
 	}

@@ -33,7 +33,7 @@ func TestNodesAgreeOnGapsWhateverTheirOwnBounds(t *testing.T) {
 			rows := column.NewBatch(schema, 1)
 			rows.AppendRow(column.I64(int64(index) * stepMicros))
 			if index%7 == 0 {
-				o.MarkJobRows()
+				o.MarkJob(JobMark{Alone: true})
 			}
 			o.Append(index, 1, []engine.Changes{{Table: "t", Rows: rows,
 				IDs: []engine.RowID{{}}, Revisions: []uint32{1}}}, nil)

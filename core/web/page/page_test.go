@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"signalbox/core/document"
+	"signalbox/core/web/dashboard"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 )
@@ -72,8 +73,6 @@ func TestPolicy(t *testing.T) {
 	}
 }
 
-var _ = Map{} == Map{} // programs written for 0.4.0 may compare it
-
 func TestPanelKeys(t *testing.T) {
 	chart := func(keys string) string { return "charts: [{title: A, query: SELECT 1, " + keys + "}]" }
 	figure := func(keys string) string { return "figures: [{title: A, query: SELECT 1, " + keys + "}]" }
@@ -122,11 +121,11 @@ func TestPanelKeys(t *testing.T) {
 
 func TestLayersNeedNoTilesButAPosition(t *testing.T) {
 	const text = "title: T\nmap: {layers: [{title: Stops, query: stop_lat stop_lon}, {title: Names, query: name lat}]}"
-	var page Template
+	var page dashboard.Page
 	if err := errors.Join(check(text), document.Decode(ddl.Document{Text: text}, &page)); err != nil {
 		t.Fatal(err)
 	}
-	problems := page.BrokenPanels(func(query string) (*column.Schema, error) {
+	problems := page.Problems(func(query string) (*column.Schema, error) {
 		first, second, _ := strings.Cut(query, " ")
 		return &column.Schema{Fields: []column.Field{{Name: first}, {Name: second}}}, nil
 	})

@@ -53,16 +53,9 @@ type Look struct {
 
 // Map is the background of the map: tiles from a server, and layers from queries. Both are optional.
 type Map struct {
-	Tiles  string   `yaml:"tiles"` // https://HOST/{z}/{x}/{y}.png
-	Credit string   `yaml:"credit"`
-	Layers *[]Layer `yaml:"layers"` // a pointer keeps Map comparable, as it was released
-}
-
-func (m *Map) layers() []Layer {
-	if m == nil || m.Layers == nil {
-		return nil
-	}
-	return *m.Layers
+	Tiles  string  `yaml:"tiles"` // https://HOST/{z}/{x}/{y}.png
+	Credit string  `yaml:"credit"`
+	Layers []Layer `yaml:"layers"`
 }
 
 // Layer draws the rows of a query, which have a WKT geometry or a latitude and a longitude.

@@ -17,11 +17,6 @@ const (
 	maxName   = 24 // characters of a series name
 )
 
-// MaxRows was the largest result that SVG accepted.
-//
-// Deprecated: any number of rows is reduced to the chart's width.
-const MaxRows = 100_000
-
 // Options of a chart.
 type Options struct {
 	Width, Height int // in pixels; 0 selects the default

@@ -168,13 +168,6 @@ func (d *Decoder) put(e *entry, received int64) (Reason, string) {
 	return "", ""
 }
 
-// Appended is AppendedRows with only the stream and the event times of each batch.
-//
-// Deprecated: use AppendedRows.
-func (d *Decoder) Appended(each func(stream string, times, tag *column.Column, from int)) {
-	d.AppendedRows(func(b column.Batch, tag *column.Column, from int) { each(b.Schema.Name, b.Cols[0], tag, from) })
-}
-
 // AppendedRows calls each for every batch that the last Append added rows to. tag is the batch's second column if that
 // is a tag, and otherwise nil. from is the first new row.
 func (d *Decoder) AppendedRows(each func(b column.Batch, tag *column.Column, from int)) {
