@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"signalbox/core/fsm/job"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -23,7 +24,7 @@ type Change struct {
 	Learn   Learn
 	// Job is the job that completes Learn, from feature level 3 on. Its Index is that of the forget job that it
 	// continues, or 0.
-	Job Job
+	Job job.Job
 }
 
 // Fields implements wire.Record.
@@ -151,7 +152,7 @@ func (m *Machine) activate(c *Change) error {
 	if err != nil {
 		return err
 	}
-	j := c.Job.unwrap()
+	j := c.Job.Proposed()
 	if err := s.jobs.Admit(j, p.Plan); err != nil {
 		return err
 	}

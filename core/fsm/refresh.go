@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"signalbox/core/fsm/job"
 	"signalbox/edge/wire"
 	"signalbox/engine/ddl"
 )
@@ -10,7 +11,7 @@ type Refresh struct {
 	Base     uint64   // the version of the declarations that the pass was planned on
 	Tables   []string // all requested tables, including those that the job leaves out
 	From, To int64    // see engine.Plan.Refresh
-	Job      Job
+	Job      job.Job
 	// Graft is the uploaded state for the windows of the range, from feature.RecomputeJobs on. Without parts there is
 	// none.
 	Graft Upload
@@ -37,7 +38,7 @@ func (m *Machine) refresh(d []byte) error {
 		return err
 	}
 
-	s, j := m.st, r.Job.unwrap()
+	s, j := m.st, r.Job.Proposed()
 	if s.entry().Current(r.Base) != nil || (j.Legacy() && len(s.jobs.List()) > 0) {
 		return ddl.ErrOutdated
 	}

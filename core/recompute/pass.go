@@ -414,7 +414,7 @@ func (t *task) commit(ctx context.Context, planned *engine.Plan, p *pass, c *com
 		j.Index = t.id
 	}
 	if feature.At(t.Level()).Has(feature.Jobs) {
-		change.Job = fsm.JobOf(j)
+		change.Job = j
 	}
 	item := fsm.ChangeItem(change)
 	if p.RowsOnly {

@@ -30,7 +30,7 @@ func (j *Job) Level3Fields(f *wire.Fields) {
 	wire.List(f, &j.revised, math.MaxInt, "rows", func(id *engine.RowID) { f.Fixed(id[:]) })
 
 	if j.ID == 0 && j.Legacy() { // the job is being decoded
-		j.FromLevel3()
+		j.fromLevel3()
 		j.Phase = Writing
 	}
 	if flushing {

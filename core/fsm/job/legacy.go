@@ -47,13 +47,21 @@ func (s *Set) committing(e Entry, c *Job) *Job {
 
 	s.end(s.find(c.ID))
 	c.Index = e.Index
-	c.FromLevel3()
+	c.fromLevel3()
 	s.jobs = append(s.jobs, c)
 	return c
 }
 
-// FromLevel3 derives the fields that a job of feature level 3 does not store.
-func (j *Job) FromLevel3() {
+// Proposed returns a copy of the job of a log item, which may be the zero Job, with all its derived fields.
+func (j Job) Proposed() *Job {
+	if j.Legacy() {
+		j.fromLevel3()
+	}
+	return &j
+}
+
+// fromLevel3 derives the fields that a job of feature level 3 does not store.
+func (j *Job) fromLevel3() {
 	j.ID = j.Index
 	j.Changed = true
 	j.Sorted = engine.Never()
