@@ -353,10 +353,10 @@ func (n *Node) run(ctx context.Context) error {
 
 	// Start the catalog's jobs and the polling of sources.
 	spawn(func(ctx context.Context) {
-		p.catalog.Run(ctx, func() bool { return p.members.Current() == nil }, nil)
+		p.catalog.Run(ctx, func() bool { return p.members.Current() == nil })
 	})
 	spawn(func(ctx context.Context) {
-		routine.WhileLeading(ctx, p.store, func(ctx context.Context) { p.catalog.RunRepairs(ctx, nil) })
+		routine.WhileLeading(ctx, p.store, func(ctx context.Context) { p.catalog.RunRepairs(ctx) })
 	})
 	spawn(func(ctx context.Context) {
 		routine.WhileLeading(ctx, p.store, func(ctx context.Context) { n.pollSources(ctx, p) })

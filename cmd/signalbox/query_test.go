@@ -27,6 +27,8 @@ import (
 
 // still is a node that answers every query with the same rows, or the same error.
 type still struct {
+	api.State // for what these tests do not ask
+
 	rows *column.Batch
 	err  error
 }

@@ -102,10 +102,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	done, err := s.Catalog.Do(ctx, req.Do, what, c.Why, fsm.AlertActionItem(c))
 
-	out := ActionDone{Index: done.Index, Done: done.Reason}
-	if state, ok := s.State.(interface{ Rules() []alert.Rule }); ok {
-		out.Warning = c.Warning(state.Rules())
-	}
+	out := ActionDone{Index: done.Index, Done: done.Reason, Warning: c.Warning(s.State.Rules())}
 	if err != nil && out.Warning != "" {
 		err = fmt.Errorf("%w; %s", err, out.Warning)
 	}

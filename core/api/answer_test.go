@@ -15,7 +15,7 @@ import (
 // The query that takes over a slot must not be refused because of its predecessor's working memory.
 func TestWorkingMemoryIsReleasedBeforeTheSlot(t *testing.T) {
 	const workingBytes = 2 * shortBytes
-	state := asked{func(_ context.Context, l engine.QueryLimits) (*column.Batch, error) {
+	state := asked{answer: func(_ context.Context, l engine.QueryLimits) (*column.Batch, error) {
 		return numbers(1), l.Held(workingBytes)
 	}}
 	for name, finish := range map[string]func(*Answer) error{

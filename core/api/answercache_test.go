@@ -21,7 +21,7 @@ func TestViewersShareAnswers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		worked, rows, broken := 0, 3, error(nil)
-		q := NewQueries(asked{func(context.Context, engine.QueryLimits) (*column.Batch, error) {
+		q := NewQueries(asked{answer: func(context.Context, engine.QueryLimits) (*column.Batch, error) {
 			time.Sleep(100 * time.Millisecond)
 			mu.Lock()
 			defer mu.Unlock()

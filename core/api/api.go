@@ -24,6 +24,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/static/keyed"
 	"signalbox/internal/errcode"
 )
 
@@ -43,6 +44,14 @@ type State interface {
 	Each(ctx context.Context, sql string, limits engine.QueryLimits, use func(*column.Batch) error) error
 	Alerts(resolved int) (active, over []alert.Active, index uint64)
 	Silences() alert.Silences
+	Rules() []alert.Rule
+	// KeyedTable returns a static table whose rows are edited or polled, and so change individually.
+	KeyedTable(name string) (*keyed.State, error)
+
+	Access(engine.Restriction) (*engine.Access, error)
+	Describe(d engine.Dialect, sql string) (*column.Schema, error)
+	// Version changes with the declarations, and with the rows of static tables.
+	Version() uint64
 }
 
 // Server serves the API. All fields are required except Page, Hosts, Leader and Authority.
@@ -253,7 +262,4 @@ func changeAgent[T any](w http.ResponseWriter, r *http.Request, verb string,
 	return change(ctx, req.Agent)
 }
 
-var (
-	_ State  = (*fsm.Machine)(nil)
-	_ Scopes = (*fsm.Machine)(nil)
-)
+var _ State = (*fsm.Machine)(nil)

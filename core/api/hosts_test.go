@@ -13,7 +13,7 @@ import (
 
 // A page whose own name resolves to a loopback address is, for a browser, of the same origin as this API: the name gives it away.
 func TestARebondNameIsRefused(t *testing.T) {
-	state := asked{func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(1), nil }}
+	state := asked{answer: func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(1), nil }}
 	h := server(NewQueries(state, usual)).Handler()
 	for host, may := range map[string]bool{
 		"127.0.0.1:7400": true, "127.9.9.9": true, "[::1]:7400": true, "[::1]": true, "localhost:7400": true, "LOCALHOST": true, "localhost.": true,

@@ -26,7 +26,7 @@ func (s stalledClient) Write([]byte) (int, error) {
 
 func TestAStalledClientHoldsNoQuerySlot(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		state := asked{func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(50_000), nil }}
+		state := asked{answer: func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(50_000), nil }}
 		h := server(NewQueries(state, QueryLimits{Concurrent: 1, Timeout: time.Minute})).Handler()
 		r := httptest.NewRequest("GET", "http://127.0.0.1/v1/query?q=SELECT+1", nil)
 		go h.ServeHTTP(stalledClient{httptest.NewRecorder(), t.Context()}, r)

@@ -25,10 +25,12 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
+	"signalbox/engine/static/keyed"
 )
 
 // asked is a state whose queries do what a test wants.
 type asked struct {
+	emptyState
 	answer func(ctx context.Context, l engine.QueryLimits) (*column.Batch, error)
 }
 
@@ -44,6 +46,17 @@ func (a asked) Query(ctx context.Context, _ string, l engine.QueryLimits) (*colu
 func (asked) Silences() alert.Silences { return nil }
 
 func (asked) Alerts(int) (active, over []alert.Active, index uint64) { return nil, nil, 1 }
+
+// emptyState has no rules, scopes or editable tables, and takes every query for valid.
+type emptyState struct{}
+
+func (emptyState) Rules() []alert.Rule                     { return nil }
+func (emptyState) KeyedTable(string) (*keyed.State, error) { return nil, errors.New("no such table") }
+func (emptyState) Access(engine.Restriction) (*engine.Access, error) {
+	return nil, errors.New("no such scope")
+}
+func (emptyState) Describe(engine.Dialect, string) (*column.Schema, error) { return nil, nil }
+func (emptyState) Version() uint64                                         { return 0 }
 
 func numbers(n int) *column.Batch {
 	b := column.NewBatch(&column.Schema{Name: "n", Fields: []column.Field{{Name: "v", Type: column.Of(column.BigInt)}}}, n)
@@ -68,7 +81,7 @@ func server(q *Queries) *Server {
 		Hosts: &Hosts{Names: []string{"depot.example"}}, Status: func() Status { return Status{} }, Ready: func() error { return nil }, Current: func() error { return nil }, Catalog: &catalog.Catalog{State: noTables{}}}
 }
 
-type noTables struct{}
+type noTables struct{ catalog.State }
 
 func (noTables) Tables() []engine.TableInfo            { return nil }
 func (noTables) Readers(string) []string               { return nil }
@@ -79,7 +92,7 @@ func (noTables) Chain() (index, hash uint64)           { return 0, 0 }
 func TestQueriesAreBounded(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		work := make(chan struct{})
-		q := NewQueries(asked{func(ctx context.Context, _ engine.QueryLimits) (*column.Batch, error) {
+		q := NewQueries(asked{answer: func(ctx context.Context, _ engine.QueryLimits) (*column.Batch, error) {
 			select {
 			case <-work:
 				return numbers(3), nil
@@ -117,11 +130,11 @@ func TestQueriesAreBounded(t *testing.T) {
 				t.Fatalf("%d %s", w.Code, w.Body)
 			}
 		}
-		q.state = asked{func(context.Context, engine.QueryLimits) (*column.Batch, error) {
+		q.state = asked{answer: func(context.Context, engine.QueryLimits) (*column.Batch, error) {
 			return nil, &expr.Error{Condition: "QUERY_TOO_LARGE", Message: "too large"}
 		}}
 		ask(h, t.Context())
-		q.state = asked{func(context.Context, engine.QueryLimits) (*column.Batch, error) {
+		q.state = asked{answer: func(context.Context, engine.QueryLimits) (*column.Batch, error) {
 			return nil, errors.New("no such table")
 		}}
 		ask(h, t.Context())
@@ -141,7 +154,7 @@ func TestShortQueriesPassLongOnes(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			work := make(chan struct{})
 			var begun atomic.Int64
-			long := asked{func(ctx context.Context, l engine.QueryLimits) (*column.Batch, error) {
+			long := asked{answer: func(ctx context.Context, l engine.QueryLimits) (*column.Batch, error) {
 				begun.Add(1)
 				if err := begin(l); err != nil {
 					return nil, err
@@ -168,7 +181,7 @@ func TestShortQueriesPassLongOnes(t *testing.T) {
 			if c := q.Counts(); c.Running != 2 || c.Waiting != 6 || begun.Load() != 8 {
 				t.Fatalf("%s: %+v, %d have begun", what, c, begun.Load())
 			}
-			q.state = asked{func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(1), nil }}
+			q.state = asked{answer: func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(1), nil }}
 			at := time.Now()
 			if w := ask(h, t.Context()); w.Code != http.StatusOK || time.Since(at) != 0 {
 				t.Errorf("%s: a short query: %d after %s", what, w.Code, time.Since(at))
@@ -191,7 +204,7 @@ func TestShortQueriesPassLongOnes(t *testing.T) {
 // TestLimitsReachTheQuery: what is configured bounds the query.
 func TestLimitsReachTheQuery(t *testing.T) {
 	var got engine.QueryLimits
-	state := asked{func(_ context.Context, l engine.QueryLimits) (*column.Batch, error) { got = l; return numbers(1), nil }}
+	state := asked{answer: func(_ context.Context, l engine.QueryLimits) (*column.Batch, error) { got = l; return numbers(1), nil }}
 	ask(server(NewQueries(state, QueryLimits{Concurrent: 1, Timeout: time.Minute, Rows: 5, Bytes: 6})).Handler(), t.Context())
 	if got.MaxRows != 5 || got.MaxBytes != 6 {
 		t.Errorf("%+v", got)
@@ -201,7 +214,7 @@ func TestLimitsReachTheQuery(t *testing.T) {
 // TestAnswersOfEverySize are valid JSON with all rows, however they were cut.
 func TestAnswersOfEverySize(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 9_999, 50_000} {
-		w := ask(server(NewQueries(asked{func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(n), nil }}, usual)).Handler(), t.Context())
+		w := ask(server(NewQueries(asked{answer: func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(n), nil }}, usual)).Handler(), t.Context())
 		var a struct {
 			Index uint64
 			Rows  [][]int
@@ -259,7 +272,7 @@ func answer(c net.Conn) (int, string, error) {
 func TestSlowBodiesEnd(t *testing.T) {
 	for _, path := range []string{"POST /v1/apply", "POST /v1/query", "GET /v1/status", "POST /v1/nothing"} {
 		bubble.Test(t, func(t *testing.T) {
-			h := server(NewQueries(asked{func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(1), nil }}, usual)).Handler()
+			h := server(NewQueries(asked{answer: func(context.Context, engine.QueryLimits) (*column.Batch, error) { return numbers(1), nil }}, usual)).Handler()
 			began := time.Now()
 			c, end := dial(h, func(c net.Conn) {
 				if _, err := fmt.Fprintf(c, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n", path); err != nil {

@@ -93,11 +93,9 @@ func (b *paramBinder) dialect(
 	return d, nil
 }
 
-// compile checks a query without running it. A State that cannot do that accepts every query.
-func (q restrictedQueries) compile(d engine.Dialect, text string) (err error) {
-	if state, ok := q.all.state.(Scopes); ok {
-		_, err = state.Describe(q.restrict(d), text)
-	}
+// compile checks a query without running it.
+func (q restrictedQueries) compile(d engine.Dialect, text string) error {
+	_, err := q.all.state.Describe(q.restrict(d), text)
 	return err
 }
 

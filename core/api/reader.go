@@ -23,14 +23,6 @@ import (
 // MaxFilters bounds the filter parameters of a request.
 const MaxFilters = 8
 
-// Scopes is a State that can restrict callers. Without it, scopes and filters are refused.
-type Scopes interface {
-	Access(engine.Restriction) (*engine.Access, error)
-	Describe(d engine.Dialect, sql string) (*column.Schema, error)
-	// Version changes with the declarations, and with the rows of static tables.
-	Version() uint64
-}
-
 // RestrictionOf returns the restriction on what a role may read. Only an admin sees secrets. A role that is neither a
 // scope nor at least auth.Read sees nothing.
 func RestrictionOf(role auth.Role) engine.Restriction {
@@ -94,7 +86,7 @@ func (s *Server) reading(read readFunc) http.Handler {
 
 		var access *engine.Access
 		if !restriction.IsZero() {
-			if access, err = s.resolve(restriction); err != nil {
+			if access, err = s.State.Access(restriction); err != nil {
 				return nil, err
 			}
 		}
@@ -117,15 +109,6 @@ func readFilters(texts []string) (filters []engine.Choice, err error) {
 	return filters, nil
 }
 
-// resolve works out which tables and rows a restriction leaves visible.
-func (s *Server) resolve(r engine.Restriction) (*engine.Access, error) {
-	scopes, ok := s.State.(Scopes)
-	if !ok {
-		return nil, &statusError{http.StatusForbidden, "this server has no scopes"}
-	}
-	return scopes.Access(r)
-}
-
 // audience returns a key that differs between callers who must not share a cached answer.
 func (s *Server) audience(r *http.Request) string {
 	role := Caller(r).Role
@@ -135,12 +118,7 @@ func (s *Server) audience(r *http.Request) string {
 	case role.May(auth.Read):
 		return string(auth.Read)
 	}
-
-	version := uint64(0)
-	if scopes, ok := s.State.(Scopes); ok {
-		version = scopes.Version()
-	}
-	return fmt.Sprintf("%q %d", role, version)
+	return fmt.Sprintf("%q %d", role, s.State.Version())
 }
 
 func (s *Server) newReader(restriction engine.Restriction, access *engine.Access) *reader {
@@ -162,19 +140,19 @@ func (s *Server) newReader(restriction engine.Restriction, access *engine.Access
 			if access.Granted() {
 				return nil
 			}
-			table, _ := s.keyedTable(name)
+			table, _ := s.State.KeyedTable(name)
 			return table
 		},
 		listAlerts: func() AlertsResponse { return visibleAlerts(s.State, access) },
 		listValues: func(scope string) ([]string, bool) {
-			all, err := s.resolve(engine.Restriction{Grant: restriction.Grant})
+			all, err := s.State.Access(engine.Restriction{Grant: restriction.Grant})
 			if err != nil {
 				return nil, false
 			}
 			return all.Values(scope)
 		},
 		describe: func(query string) (*column.Schema, error) {
-			return s.State.(Scopes).Describe(engine.Dialect{Restriction: restriction}, query)
+			return s.State.Describe(engine.Dialect{Restriction: restriction}, query)
 		},
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"signalbox/core/auth"
-	"signalbox/core/fsm"
 	"signalbox/core/reference/rowedit"
 	"signalbox/engine"
 	"signalbox/engine/static/keyed"
@@ -32,21 +31,6 @@ type RowEdit struct {
 	// replaces or deletes only NULLs and the values in Old.
 	Old       map[string]json.RawMessage `json:"old,omitempty"`
 	Overwrite bool                       `json:"overwrite,omitempty"`
-}
-
-// keyedTables is a State with keyed tables: static tables whose rows are edited or polled, and so change individually.
-type keyedTables interface {
-	KeyedTable(name string) (*keyed.State, error)
-}
-
-var _ keyedTables = (*fsm.Machine)(nil)
-
-func (s *Server) keyedTable(name string) (*keyed.State, error) {
-	state, ok := s.State.(keyedTables)
-	if !ok {
-		return nil, errcode.Errorf(errcode.Invalid, "this server has no editable tables")
-	}
-	return state.KeyedTable(name)
 }
 
 // editRole returns the role that may edit a table. A table with the members of a scope needs an admin, because an edit
@@ -105,7 +89,7 @@ func (s *Server) editRow(w http.ResponseWriter, r *http.Request) (any, error) {
 
 // tableToEdit returns a keyed table. It fails if the table is editable and the caller's role is too low to edit it.
 func (s *Server) tableToEdit(ctx context.Context, name string) (*keyed.State, error) {
-	table, err := s.keyedTable(name)
+	table, err := s.State.KeyedTable(name)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func (stalledExports) Each(ctx context.Context, _ string, _ engine.QueryLimits, 
 	return ctx.Err()
 }
 
-var longQueries = asked{func(_ context.Context, l engine.QueryLimits) (*column.Batch, error) {
+var longQueries = asked{answer: func(_ context.Context, l engine.QueryLimits) (*column.Batch, error) {
 	return numbers(1), l.Held(2 * shortBytes)
 }}
 

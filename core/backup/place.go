@@ -23,6 +23,8 @@ type Place interface {
 	fmt.Stringer
 	// Create writes a file atomically: a partial file is never visible under its name.
 	Create(ctx context.Context, name string, from io.Reader) error
+	// Put creates or replaces a file other than a backup atomically. Its name may contain folders, separated by slashes.
+	Put(ctx context.Context, name string, content *io.SectionReader) error
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
 	Remove(ctx context.Context, name string) error
 	list(ctx context.Context) ([]Entry, error)

@@ -12,13 +12,7 @@ import (
 	"signalbox/internal/atomicfile"
 )
 
-// Putter stores files other than backups. Every Place that At returns is one.
-type Putter interface {
-	// Put creates or replaces a file atomically. Its name may contain folders, separated by slashes.
-	Put(ctx context.Context, name string, content *io.SectionReader) error
-}
-
-// Put implements Putter. The file is group-readable, so that other programs in that group can read it.
+// Put implements Place. The file is group-readable, so that other programs in that group can read it.
 func (f folder) Put(_ context.Context, name string, content *io.SectionReader) error {
 	path := filepath.Join(string(f), filepath.FromSlash(name))
 	dir := filepath.Dir(path)
@@ -44,7 +38,7 @@ func (f folder) Put(_ context.Context, name string, content *io.SectionReader) e
 	return out.Commit()
 }
 
-// Put implements Putter with a single request, so that a killed process leaves no parts.
+// Put implements Place with a single request, so that a killed process leaves no parts.
 func (b *bucket) Put(ctx context.Context, name string, content *io.SectionReader) error {
 	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true} // Object Lock requires a checksum
 	_, err := b.client.PutObject(ctx, b.bucket, b.key(name), content, content.Size(), options)

@@ -39,14 +39,20 @@ import (
 	"signalbox/internal/feature"
 	"signalbox/internal/routine"
 	"signalbox/sinks"
+	"signalbox/sinks/commands"
 )
 
 // State is the part of the replicated state that the catalog needs.
 type State interface {
-	Plan(ddl.Change) (*engine.Plan, error)
-	Chain() (index, hash uint64) // the last entry that this node has applied
-	Tables() []engine.TableInfo
+	recompute.State
 	Readers(stream string) []string
+	Each(ctx context.Context, sql string, limits engine.QueryLimits, use func(*column.Batch) error) error
+	// Confirms reports whether a restored cluster is waiting for this change. It must then be committed even if it
+	// changes nothing.
+	Confirms(*ddl.Change) bool
+	Archived() []fsm.ArchiveCursor
+	IdleAgents() (retired map[string]bool, parked map[string]int64)
+	Unsent() map[string]commands.Unsent
 }
 
 // Submitter proposes an item and waits until it is applied.
@@ -272,7 +278,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		return a, err
 	}
 
-	if dry || (p.Empty() && !c.confirms(&change)) {
+	if dry || (p.Empty() && !c.State.Confirms(&change)) {
 		return a, nil
 	}
 
@@ -569,11 +575,4 @@ func Chunks(rows *column.Batch, limit int) iter.Seq2[int, []byte] {
 			}
 		}
 	}
-}
-
-// confirms reports whether a restored cluster is waiting for this change. It must then be committed even if it changes
-// nothing.
-func (c *Catalog) confirms(change *ddl.Change) bool {
-	s, ok := c.State.(interface{ Confirms(*ddl.Change) bool })
-	return ok && s.Confirms(change)
 }

@@ -19,6 +19,8 @@ import (
 
 // follower is a node that applies an entry some time after the leader answered for it.
 type follower struct {
+	State // for what these tests do not ask
+
 	begun time.Time
 	lag   time.Duration
 }

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,11 +18,6 @@ import (
 const maxValueCheck = 10 * time.Second
 
 const setAsideLoss = "the older rows, which results.db moves to another table"
-
-// querier is a State that answers queries.
-type querier interface {
-	Each(ctx context.Context, sql string, limits engine.QueryLimits, use func(*column.Batch) error) error
-}
 
 // planColumns adds to the plan steps what becomes of the stored values of edited tables. b may be nil.
 func (c *Catalog) planColumns(ctx context.Context, p *engine.Plan, b *backfill) {
@@ -113,11 +107,7 @@ func (c *Catalog) hasValues(ctx context.Context, table, expression string) (foun
 
 // eachPart runs a query, and passes its rows to use in batches.
 func (c *Catalog) eachPart(ctx context.Context, query string, use func(*column.Batch)) error {
-	state, ok := c.State.(querier)
-	if !ok {
-		return errors.ErrUnsupported
-	}
-	return state.Each(ctx, query, engine.QueryLimits{}, func(rows *column.Batch) error {
+	return c.State.Each(ctx, query, engine.QueryLimits{}, func(rows *column.Batch) error {
 		use(rows)
 		return nil
 	})

@@ -27,11 +27,7 @@ const syncCommandsFor = 20 * time.Second
 
 // unsent returns the unsent commands of a sink.
 func (c *Catalog) unsent(sink string) []commands.Unsent {
-	state, ok := c.State.(*fsm.Machine)
-	if !ok {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Collect(maps.Values(state.Unsent())), func(u commands.Unsent) bool { return u.Sink() != sink })
+	return slices.DeleteFunc(slices.Collect(maps.Values(c.State.Unsent())), func(u commands.Unsent) bool { return u.Sink() != sink })
 }
 
 // endpointName returns the name of a sink if it is an endpoint, and "" otherwise.

@@ -152,7 +152,7 @@ func (c *Catalog) syncEndpoint(ctx context.Context, sink *sinkset.Sink, r SyncRe
 
 // lostSpans returns the ranges of a table's rows that the outbox has dropped before a sink received them.
 func (c *Catalog) lostSpans(sink, table string) (spans []outbox.Span) {
-	for _, g := range c.runner().State.Outbox().Gaps() {
+	for _, g := range c.State.Outbox().Gaps() {
 		for _, s := range g.Spans {
 			if g.Sink == sink && g.Kind == outbox.Overflow && s.Table == table {
 				spans = append(spans, outbox.Span{Table: table, From: s.From, To: s.To})

@@ -128,7 +128,7 @@ func (c *Catalog) declareAhead(ctx context.Context, change *ddl.Change, files []
 func (c *Catalog) awaitPolls(ctx context.Context, tables []string, limit time.Duration) error {
 	const checkInterval = 100 * time.Millisecond
 	for waited := time.Duration(0); limit > 0 && tables != nil; waited += checkInterval {
-		switch tables = recompute.Unloaded(c.runner().State, tables); {
+		switch tables = recompute.Unloaded(c.State, tables); {
 		case tables == nil:
 		case waited >= limit:
 			return errcode.Errorf(errcode.Conflict, "the change is not applied yet, because its backfill needs the "+
@@ -181,5 +181,5 @@ func (c *Catalog) waitsFor(j *job.Job) []string {
 	if j.Request.Cause != job.Backfill || j.Changed {
 		return nil
 	}
-	return recompute.Unloaded(c.runner().State, j.Reads)
+	return recompute.Unloaded(c.State, j.Reads)
 }

@@ -157,7 +157,7 @@ func (c *Catalog) toRecompute(f *recompute.Command) []string {
 	if f.Range != (engine.Period{}) || !feature.At(c.Level()).Has(feature.Jobs) {
 		return c.State.Readers(f.Stream)
 	}
-	return c.runner().State.Footprint(engine.Selector{Name: f.Stream, Key: f.Readings.Key}).Mixed
+	return c.State.Footprint(engine.Selector{Name: f.Stream, Key: f.Readings.Key}).Mixed
 }
 
 // planForget counts what a forget deletes. It sets f.Tables to the tables to recompute, and f.Touched to the readings

@@ -24,7 +24,7 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 	if ranged {
 		out = append(out, Place{"alerts", "all of them: a range deletes none"})
 	} else {
-		erased = c.runner().State.Footprint(device).Tables
+		erased = c.State.Footprint(device).Tables
 		out = append(out, Place{"alerts", "those of rules that lack the key in by, or that were dropped before " +
 			"feature level 10; silences that name it"})
 	}
@@ -77,7 +77,7 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 
 // remainsInStatic says what a static table with the columns of the key retains, and how to remove it.
 func (c *Catalog) remainsInStatic(name string) []Place {
-	tables := c.runner().State.KeyedTables()
+	tables := c.State.KeyedTables()
 	i := slices.IndexFunc(tables, func(t *keyed.State) bool { return t.Name == name })
 	if i < 0 {
 		return []Place{{"static table " + name, "rows with the same key: load it without them"}}

@@ -120,11 +120,9 @@ func (c *Catalog) Import(ctx context.Context, r ImportRequest) (out ImportAnswer
 }
 
 func (c *Catalog) forgottenKeys(stream string) (keys []map[string]string) {
-	if s := c.runner().State; s != nil {
-		for _, t := range s.Tombstones() {
-			if strings.EqualFold(t.Device.Name, stream) {
-				keys = append(keys, t.Device.Key)
-			}
+	for _, t := range c.State.Tombstones() {
+		if strings.EqualFold(t.Device.Name, stream) {
+			keys = append(keys, t.Device.Key)
 		}
 	}
 	return keys
@@ -153,11 +151,9 @@ func (c *Catalog) importTarget(name string) (stream engine.TableInfo, err error)
 
 // imports returns what the cluster remembers of the imports into a stream.
 func (c *Catalog) imports(stream string) fsm.Imports {
-	if s := c.runner().State; s != nil {
-		for _, x := range s.Imports() {
-			if strings.EqualFold(x.Stream, stream) {
-				return x
-			}
+	for _, x := range c.State.Imports() {
+		if strings.EqualFold(x.Stream, stream) {
+			return x
 		}
 	}
 	return fsm.Imports{}
@@ -168,11 +164,7 @@ func (c *Catalog) ImportNotices() []string { return condition.Messages(c.ImportC
 
 // ImportConditions reports the imports that have stored readings, but have not updated the tables yet.
 func (c *Catalog) ImportConditions() (out []condition.Condition) {
-	s := c.runner().State
-	if s == nil {
-		return nil
-	}
-	for _, x := range s.Imports() {
+	for _, x := range c.State.Imports() {
 		if x.To != 0 && len(c.State.Readers(x.Stream)) > 0 {
 			out = append(out, condition.New(condition.ImportUnfinished, "stream "+x.Stream,
 				"An import into %s is not finished, so tables lack its readings from %s to %s. "+

@@ -75,11 +75,9 @@ func (c *Catalog) tryCompletion(ctx context.Context, stream engine.TableInfo, x 
 }
 
 func (c *Catalog) archiveCursor(stream string) fsm.ArchiveCursor {
-	if s, ok := c.State.(interface{ Archived() []fsm.ArchiveCursor }); ok {
-		for _, cursor := range s.Archived() {
-			if strings.EqualFold(cursor.Stream, stream) {
-				return cursor
-			}
+	for _, cursor := range c.State.Archived() {
+		if strings.EqualFold(cursor.Stream, stream) {
+			return cursor
 		}
 	}
 	return fsm.ArchiveCursor{}

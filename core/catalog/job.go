@@ -18,22 +18,18 @@ import (
 	"signalbox/internal/logging"
 )
 
-// runner returns the runner of this node's jobs. Its State is nil unless c.State is, or embeds, an *fsm.Machine.
+// runner returns the runner of this node's jobs.
 func (c *Catalog) runner() *recompute.Runner {
-	state, _ := c.State.(recompute.State)
 	upload := func(ctx context.Context, name string, parts [][]byte) (fsm.Upload, error) {
 		return c.upload(ctx, name, slices.All(parts))
 	}
-	return &recompute.Runner{Local: &c.local, Node: c.Node, State: state, Level: c.Level, History: c.History,
+	return &recompute.Runner{Local: &c.local, Node: c.Node, State: c.State, Level: c.Level, History: c.History,
 		Sinks: c.sinks(), Submit: c.submit, Upload: upload, Stored: c.Stored}
 }
 
 // needs fails unless the cluster can run a command that requires feature f. command names it in the error.
 func (c *Catalog) needs(command string, f feature.Feature) error {
-	switch {
-	case c.runner().State == nil:
-		return errcode.Errorf(errcode.Internal, "%s needs a Catalog whose State is, or embeds, an *fsm.Machine", command)
-	case !feature.At(c.Level()).Has(f):
+	if !feature.At(c.Level()).Has(f) {
 		return errcode.Errorf(errcode.Conflict, "%s needs feature level %d: finish the upgrade of all nodes",
 			command, f.Level())
 	}
@@ -41,21 +37,17 @@ func (c *Catalog) needs(command string, f feature.Feature) error {
 }
 
 // Run takes over the jobs whose request or node has gone away, and applies tombstones to this node's database, until
-// ctx ends. current reports whether the node has caught up with the log. notice receives the messages if c.Log is nil.
-func (c *Catalog) Run(ctx context.Context, current func() bool, notice func(string)) {
+// ctx ends. current reports whether the node has caught up with the log.
+func (c *Catalog) Run(ctx context.Context, current func() bool) {
 	defer c.keySearches.stop()
-	if r := c.runner(); r.State != nil {
-		r.Run(ctx, current, logging.OrNotice(c.Log, notice))
-	}
+	c.runner().Run(ctx, current, logging.OrDiscard(c.Log))
 	<-ctx.Done()
 }
 
 // RunRepairs recomputes the rows that have missed readings of streams with late_data 'repair', until ctx ends. One node
-// of a cluster should run it. notice gets the messages if there is no Log.
-func (c *Catalog) RunRepairs(ctx context.Context, notice func(string)) {
-	if r := c.runner(); r.State != nil {
-		r.RunRepairs(ctx, logging.OrNotice(c.Log, notice))
-	}
+// of a cluster should run it.
+func (c *Catalog) RunRepairs(ctx context.Context) {
+	c.runner().RunRepairs(ctx, logging.OrDiscard(c.Log))
 	<-ctx.Done()
 }
 

@@ -115,7 +115,7 @@ func (c *Catalog) unloadedTables(ids []string) map[string][]string {
 			continue
 		}
 
-		tables := recompute.Unloaded(c.runner().State, rule.Reads)
+		tables := recompute.Unloaded(c.State, rule.Reads)
 		if len(tables) > 0 && readingsOf(c.History(), p.Streams(rule.Sources)) > 0 {
 			unloaded[rule.ID()] = tables
 		}
@@ -245,11 +245,7 @@ func warnStep(step *ddl.Step, text string) {
 // splitOverdue separates the keys that have been silent for longer than absent_for from the others. It leaves out the
 // keys of retired agents. For a parked agent, silence counts only until the agent was parked.
 func (c *Catalog) splitOverdue(s *keySearch) (expected, overdue []alert.KnownKey) {
-	var retired map[string]bool
-	var parked map[string]int64
-	if m, ok := c.State.(idleAgents); ok {
-		retired, parked = m.IdleAgents()
-	}
+	retired, parked := c.State.IdleAgents()
 
 	for _, key := range s.keys {
 		until, isParked := parked[key.Agent]
@@ -265,11 +261,6 @@ func (c *Catalog) splitOverdue(s *keySearch) (expected, overdue []alert.KnownKey
 		}
 	}
 	return expected, overdue
-}
-
-// idleAgents is a State that knows its agents.
-type idleAgents interface {
-	IdleAgents() (retired map[string]bool, parked map[string]int64)
 }
 
 // run replays the last absent_for, and then ever longer periods before it, until it reaches the start of history or

@@ -61,7 +61,7 @@ func (c *Catalog) pollEdited(ctx context.Context, change *ddl.Change, files []Ro
 
 // keyedState returns the state of an editable or polled table, or nil for any other table.
 func (c *Catalog) keyedState(name string) *keyed.State {
-	for _, t := range c.runner().State.KeyedTables() {
+	for _, t := range c.State.KeyedTables() {
 		if strings.EqualFold(t.Name, name) {
 			return t
 		}

@@ -157,10 +157,7 @@ func (c *Catalog) preview(ctx context.Context, p *engine.Plan, length string) (*
 
 // previewReplay returns the replay for one side of a preview. It publishes its progress in c.previewing.
 func (c *Catalog) previewReplay(p *engine.Plan, branch engine.BranchOptions) (*replay.Replay, error) {
-	o := replay.Options{Branch: branch, Sorted: engine.Never()}
-	if state := c.runner().State; state != nil {
-		o.Imports = state.Imported()
-	}
+	o := replay.Options{Branch: branch, Sorted: engine.Never(), Imports: c.State.Imported()}
 	if branch.Next {
 		o.Fixed = recompute.FixedTables(p)
 	}

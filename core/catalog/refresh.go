@@ -127,14 +127,13 @@ func (t *RefreshedTable) warn(text string) { t.Warning = strings.TrimPrefix(t.Wa
 // warnOfRestore warns if the period reaches back before the last restore. A database may then have rows from an edit
 // that the restored cluster does not know of.
 func (c *Catalog) warnOfRestore(tables []RefreshedTable, period engine.Period) {
-	state := c.runner().State
-	restores := state.Outbox().Restores()
+	restores := c.State.Outbox().Restores()
 	if len(restores) == 0 {
 		return
 	}
 
 	last := restores[len(restores)-1]
-	if max(period.From, state.Clock()-c.History().DefaultRetention().Microseconds()) >= last.Time {
+	if max(period.From, c.State.Clock()-c.History().DefaultRetention().Microseconds()) >= last.Time {
 		return
 	}
 
@@ -241,11 +240,7 @@ func (c *Catalog) RepairNotices() []string { return condition.Messages(c.RepairC
 
 // RepairConditions reports the tables that wait for a repair which has failed, or which this node cannot run.
 func (c *Catalog) RepairConditions() (list []condition.Condition) {
-	state := c.runner().State
-	if state == nil {
-		return nil
-	}
-	for _, b := range state.Backlogs() {
+	for _, b := range c.State.Backlogs() {
 		why := c.local.RepairFailure(b.Table)
 		if c.History == nil || c.sinks().Store.Queries == nil {
 			why = "late_data 'repair' needs history.keep and sqlite.enabled"
@@ -265,10 +260,8 @@ func (c *Catalog) Missed() (out []MissedRows) {
 	}
 
 	waiting := map[string]uint64{}
-	if state := c.runner().State; state != nil {
-		for _, b := range state.Backlogs() {
-			waiting[b.Table] += b.Rows
-		}
+	for _, b := range c.State.Backlogs() {
+		waiting[b.Table] += b.Rows
 	}
 
 	tables := c.State.Tables()

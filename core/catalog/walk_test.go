@@ -27,6 +27,8 @@ var (
 
 // nodes are state machines that apply the same log. One is restarted now and then, one gets snapshots of another.
 type nodes struct {
+	State // an empty machine, for what the walk does not change
+
 	t      *testing.T
 	all    []*fsm.Machine
 	log    [][]byte
@@ -506,6 +508,7 @@ func TestRandomEdits(t *testing.T) {
 	}
 	w := &walker{nodes: n, rng: rand.New(rand.NewPCG(*walkSeed, 1)), files: map[string]string{},
 		world: &world{running: setup{}, readings: map[string][]reading{}, results: map[string]*result{}}}
+	n.State = n.machine()
 	w.cat = &Catalog{State: n, Submit: n}
 	w.apply(fsm.GrantItem(&wire.Hello{Protocol: wire.Protocol, Agent: "a", Install: [16]byte{1}}))
 	steps := *walkSteps

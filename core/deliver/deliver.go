@@ -59,6 +59,8 @@ const (
 type Source interface {
 	// Outbox returns the current outbox. Restoring a snapshot replaces it.
 	Outbox() *outbox.Outbox
+	Level() int
+	Tables() []engine.TableInfo
 }
 
 // Leadership says whether this node may write leader-scope sinks.
@@ -165,9 +167,7 @@ func (d *Delivery) Run(ctx context.Context) {
 		wg.Go(func() { w.run(ctx) })
 	}
 	wg.Go(func() { d.replicate(ctx) })
-	if _, ok := d.opts.Source.(Catalog); ok {
-		wg.Go(func() { routine.WhileLeading(ctx, d.opts.Leadership, d.announcePolicy) })
-	}
+	wg.Go(func() { routine.WhileLeading(ctx, d.opts.Leadership, d.announcePolicy) })
 	wg.Wait()
 
 	// The last cursors are replicated now, or the next leader would deliver the same again.

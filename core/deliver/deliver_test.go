@@ -89,7 +89,9 @@ func (w *world) say(text string) {
 	w.log = append(w.log, text)
 }
 
-func (w *world) Outbox() *outbox.Outbox { return w.ob }
+func (w *world) Outbox() *outbox.Outbox     { return w.ob }
+func (w *world) Level() int                 { return engine.FirstLevel }
+func (w *world) Tables() []engine.TableInfo { return nil }
 
 func (w *world) Ready() bool {
 	w.mu.Lock()

@@ -64,13 +64,8 @@ func (w *worker) destination(t *sinks.Table) Destination {
 	return d
 }
 
-// running returns the currently declared tables, or nil if the source is no Catalog.
-func (d *Delivery) running() []sinks.Table {
-	if c, ok := d.opts.Source.(Catalog); ok {
-		return sinks.Tables(c.Tables())
-	}
-	return nil
-}
+// running returns the currently declared tables.
+func (d *Delivery) running() []sinks.Table { return sinks.Tables(d.opts.Source.Tables()) }
 
 // takesSpan reports whether a sink takes the table of a span under any definition since the span began.
 func takesSpan(ob *outbox.Outbox, sink *sinkset.Sink, span outbox.Span) bool {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/fsm"
 	"signalbox/core/fsm/outbox"
 	"signalbox/engine"
 	"signalbox/internal/feature"
@@ -23,15 +22,6 @@ import (
 
 // retryShare limits attempts that fail slowly, as by a timeout, to about 1/retryShare of the worker's time.
 const retryShare = 10
-
-// Catalog is a Source that knows the declarations. If the source is no Catalog, no table counts as dropped, and the
-// positions of single tables are not replicated.
-type Catalog interface {
-	Level() int
-	Tables() []engine.TableInfo
-}
-
-var _ Catalog = (*fsm.Machine)(nil)
 
 // heldTable is the delivery state of a held table.
 type heldTable struct {
@@ -290,9 +280,8 @@ func (w *worker) readAhead(ob *outbox.Outbox, table string, h *heldTable, batche
 
 // isDropped reports whether a table is no longer declared.
 func (w *worker) isDropped(table string) bool {
-	c, ok := w.d.opts.Source.(Catalog)
-	return ok && table != sinks.Alerts &&
-		!slices.ContainsFunc(c.Tables(), func(t engine.TableInfo) bool { return t.Name == table })
+	return table != sinks.Alerts &&
+		!slices.ContainsFunc(w.d.opts.Source.Tables(), func(t engine.TableInfo) bool { return t.Name == table })
 }
 
 // alreadyWritten reports whether a batch has already been written ahead of the cursor, as while another table was held.
@@ -312,7 +301,7 @@ func (w *worker) loadAhead(ctx context.Context, ob *outbox.Outbox) (err error) {
 // ackAhead replicates the positions of the tables that were written beyond the cursor.
 func (w *worker) ackAhead(batches []sinks.Batch, cursor uint64) {
 	own := w.sink.TableCursors != nil
-	if c, ok := w.d.opts.Source.(Catalog); own || !ok || !feature.At(c.Level()).Has(feature.TableCursors) {
+	if own || !feature.At(w.d.opts.Source.Level()).Has(feature.TableCursors) {
 		return
 	}
 	for _, b := range batches {

@@ -131,10 +131,6 @@ func (l *Local) keepBeats(jobs []job.Job) {
 
 // Jobs lists the cluster's jobs, with the newest progress of those that run here.
 func (r *Runner) Jobs() []job.Job {
-	if r.State == nil {
-		return nil
-	}
-
 	jobs := r.State.Jobs()
 	// Below feature.RecomputeJobs, no job exists while a node computes, so list the task instead.
 	if t := r.task(""); t != nil && len(jobs) == 0 {
@@ -231,7 +227,7 @@ func (r *Runner) adopt(ctx context.Context, j *job.Job) error {
 // Await waits until no job satisfies inTheWay, and reports whether it had to wait. It adopts such a job if nobody works
 // on it.
 func (r *Runner) Await(ctx context.Context, inTheWay func(*job.Job) bool) (waited bool, err error) {
-	for r.State != nil {
+	for {
 		jobs := slices.DeleteFunc(r.State.Jobs(), func(j job.Job) bool { return !inTheWay(&j) })
 		if len(jobs) == 0 {
 			break

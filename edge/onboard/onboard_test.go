@@ -77,6 +77,8 @@ func onBus(t *testing.T, test func(*bus)) {
 	})
 }
 
+func (b *bus) Connection() uint64 { return 0 }
+
 func (b *bus) restart() {
 	b.stop()
 	b.Runner = Open(Options{Agent: "b1", Dir: b.dir, Publisher: b, Log: slog.New(slog.DiscardHandler)})

@@ -21,6 +21,8 @@ const (
 type Publisher interface {
 	Write(ctx context.Context, batches []sinks.Batch, upTo uint64) error
 	sinks.Reminder
+	// Connection returns a number that changes when the publisher loses its connection.
+	Connection() uint64
 	Close() error
 }
 
@@ -74,7 +76,7 @@ func (r *Runner) publish() error {
 // remind publishes the retained states again: the active alerts every remindEvery, and also the ended ones when the
 // broker may have restarted.
 func (r *Runner) remind() {
-	connection := r.connection()
+	connection := r.opt.Publisher.Connection()
 	restarted := r.reminded.IsZero() || connection != r.remindedOn
 	if !restarted && time.Since(r.reminded) < remindEvery {
 		return
@@ -93,13 +95,4 @@ func (r *Runner) remind() {
 	}
 	r.reminded = time.Now()
 	r.remindedOn = connection
-}
-
-// connection returns a number that changes when the publisher loses its connection, or 0 if it cannot tell. See
-// mqttsink.Sink.Connection.
-func (r *Runner) connection() uint64 {
-	if p, ok := r.opt.Publisher.(interface{ Connection() uint64 }); ok {
-		return p.Connection()
-	}
-	return 0
 }

@@ -1,9 +1,13 @@
 package logging
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 )
+
+// OrDiscard returns log, or a logger that discards everything if log is nil.
+func OrDiscard(log *slog.Logger) *slog.Logger { return cmp.Or(log, slog.New(slog.DiscardHandler)) }
 
 // OrNotice is for packages whose options have both a logger and a notice callback from an earlier release. It returns
 // log if that is set. Otherwise it returns a logger that passes each message to notice, without its level and fields.

@@ -173,7 +173,7 @@ func TestTheSearchForDevicesOutlivesItsRequest(t *testing.T) {
 	if line := <-logged; !strings.Contains(line, "dead") {
 		t.Errorf("the log says %q", line)
 	}
-	f.Run(ctx, func() bool { return false }, nil) // it returns once the search has ended
+	f.Run(ctx, func() bool { return false }) // it returns once the search has ended
 	f.drive(130).misses("dead")
 }
 

@@ -20,6 +20,7 @@ import (
 	"signalbox/core/fsm/outbox"
 	devservices "signalbox/deploy/dev"
 	"signalbox/edge/wire"
+	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/sinks"
@@ -77,9 +78,11 @@ func BenchmarkResendToCassandra(b *testing.B) {
 // leader applies the progress of resending without a log.
 type leader struct{ ob *outbox.Outbox }
 
-func (l leader) Outbox() *outbox.Outbox { return l.ob }
-func (leader) Ready() bool              { return true }
-func (leader) Changed() <-chan struct{} { return nil }
+func (l leader) Outbox() *outbox.Outbox   { return l.ob }
+func (leader) Level() int                 { return engine.FirstLevel }
+func (leader) Tables() []engine.TableInfo { return nil }
+func (leader) Ready() bool                { return true }
+func (leader) Changed() <-chan struct{}   { return nil }
 
 func (l leader) Submit(_ context.Context, it fsm.Item) (_ fsm.Result, err error) {
 	if it.Kind == fsm.ItemGap {

@@ -69,7 +69,7 @@ func (a *Archiver) write(ctx context.Context, view *history.View, c fsm.ArchiveC
 		}
 
 		limited, cancel := context.WithTimeout(ctx, putTimeout)
-		err = place.(backup.Putter).Put(limited, fileName(c, p.schema, day), content)
+		err = place.Put(limited, fileName(c, p.schema, day), content)
 		cancel()
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", place, err)
