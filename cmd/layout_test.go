@@ -208,7 +208,8 @@ var testsOf = map[string][]string{
 // testsAlso may be imported by tests of any package besides its own rule: test helpers, and the defaults of a
 // configuration.
 var testsAlso = []string{
-	"cmd/config", "deploy/dev", "deploy/dev/bubble", "deploy/dev/sample", "deploy/dev/suite", "sinks/sinktest",
+	"cmd/config", "deploy/dev", "deploy/dev/bubble", "deploy/dev/sample", "deploy/dev/suite", "deploy/dev/testlog",
+	"sinks/sinktest",
 	"edge/source/sourcetest", "edge/wire", "edge/decode/lineproto", "engine/...",
 }
 

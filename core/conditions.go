@@ -87,9 +87,6 @@ func (n *Node) programConditions() (list []condition.Condition) {
 	if n.opts.Conditions != nil {
 		list = n.opts.Conditions()
 	}
-	if n.opts.Notices != nil {
-		list = append(list, condition.Each(condition.Project, "", n.opts.Notices()...)...)
-	}
 	return list
 }
 

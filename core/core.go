@@ -72,8 +72,6 @@ type Options struct {
 	LogOutput io.Writer        // nil discards the log
 	Clock     func() time.Time // nil means time.Now
 
-	// Notices is like Conditions, for advice without a code.
-	Notices func() []string
 	// Conditions returns the conditions of the embedding program. It may be nil.
 	Conditions func() []condition.Condition
 

@@ -99,7 +99,7 @@ func (m *Mux) welcome(c io.Writer, ch Channel, from Hello, allowed bool) bool {
 		notice = fmt.Sprintf("%s is refused: %s", from, answer)
 	}
 	if notice != "" {
-		logging.OrNotice(m.opts.Log, m.opts.Notice).Warn(notice, "node", from.Name)
+		logging.OrDiscard(m.opts.Log).Warn(notice, "node", from.Name)
 	}
 
 	answer = answer[:min(len(answer), maxHelloBytes)]

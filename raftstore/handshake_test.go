@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"signalbox/deploy/dev/testlog"
 )
 
 // Who belongs to another cluster, or looks for somebody who is not there any more, gets no channel of Raft, and both sides learn why.
@@ -16,11 +18,11 @@ func TestWhoIsWelcome(t *testing.T) {
 	addr := l.Addr().String()
 	var mu sync.Mutex
 	var notices []string
-	m := NewMux(l, MuxOptions{Self: Hello{Cluster: "ours", Name: "core3", ID: "core3@2", Addr: addr}, Notice: func(text string) {
+	m := NewMux(l, MuxOptions{Self: Hello{Cluster: "ours", Name: "core3", ID: "core3@2", Addr: addr}, Log: testlog.Messages(func(text string) {
 		mu.Lock()
 		defer mu.Unlock()
 		notices = append(notices, text)
-	}})
+	})})
 	defer m.Close()
 	for _, c := range []struct {
 		who, cluster, to string

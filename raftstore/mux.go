@@ -75,8 +75,6 @@ type MuxOptions struct {
 
 	// Log gets a warning about each node that is refused. If it is nil, Notice is used.
 	Log *slog.Logger
-	// Notice gets the messages if there is no Log; may be nil.
-	Notice func(string)
 	// Panicked receives a panic during a handshake, which then only closes that connection. If it is nil, panics are
 	// not recovered.
 	Panicked func(any)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/internal/logging"
+	"signalbox/deploy/dev/testlog"
 )
 
 func TestWhenASnapshotIsDue(t *testing.T) {
@@ -73,7 +73,7 @@ func TestALongReplayIsReported(t *testing.T) {
 		50 * time.Millisecond: {"replaying the log: 61 of 100 entries, about 2s left", "replayed 100 log entries in 5s"},
 	} {
 		var got []string
-		log := logging.OrNotice(nil, func(line string) { got = append(got, line) })
+		log := testlog.Messages(func(line string) { got = append(got, line) })
 		r, now := replay{last: 600, log: log}, time.Now()
 		for index := uint64(501); index < 9000; index++ {
 			now = now.Add(each)

@@ -58,8 +58,6 @@ type Options struct {
 	// Log gets a line every few seconds during a long replay at startup. If it is nil, OnProgress is used. Raft itself
 	// logs to LogOutput.
 	Log *slog.Logger
-	// OnProgress gets the messages if there is no Log; may be nil.
-	OnProgress func(string)
 }
 
 // Timeouts that are not configurable.
@@ -116,7 +114,7 @@ func Open(opts Options, sm StateMachine) (*Store, error) {
 	s.opts.Snapshots.Entries = conf.SnapshotThreshold
 	conf.SnapshotThreshold = s.opts.Snapshots.maxEntries()
 
-	s.fsm.replay.log = logging.OrNotice(opts.Log, opts.OnProgress)
+	s.fsm.replay.log = logging.OrDiscard(opts.Log)
 	s.fsm.replay.last, _ = opts.Stores.Log.LastIndex() // start reports an unreadable log
 
 	s.trans = opts.Transport

@@ -5,7 +5,7 @@ import "context"
 // Maintainer is a sink with background work, such as compression.
 type Maintainer interface {
 	// Maintain does a bounded amount of that work, and reports whether more is due. It is called between writes, and
-	// also while the sink is idle. The sink reports failures through Noticer, because they must not hold back new rows.
+	// also while the sink is idle. The sink reports failures as conditions, because they must not hold back new rows.
 	Maintain(ctx context.Context) (more bool)
 }
 

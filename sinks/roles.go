@@ -1,6 +1,10 @@
 package sinks
 
-import "time"
+import (
+	"time"
+
+	"signalbox/internal/condition"
+)
 
 // A role is the set of capabilities that one kind of sink needs. DESIGN.md says what is lost without each of them.
 // A released role never gains a method: a new capability is a separate, optional interface.
@@ -10,7 +14,7 @@ type Store interface {
 	Sink
 	TableCursors
 	ClusterNamer
-	Noticer
+	condition.Source
 
 	// Reading.
 	Historian

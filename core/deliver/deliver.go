@@ -110,8 +110,7 @@ type Options struct {
 	// MayReplace reports whether a sink may act on sinks.Batch.Replaces. If it is nil, every sink may.
 	MayReplace func(context.Context, sinks.Sink) bool
 
-	Log    *slog.Logger      // if it is nil, Notice gets the messages
-	Notice func(text string) // may be nil
+	Log *slog.Logger // may be nil
 
 	// Paced reports whether a benchmark on simulated time calls Flush in place of the commit timer. It may be nil.
 	Paced func() bool
@@ -145,7 +144,7 @@ type Delivery struct {
 
 // New returns a delivery; Run starts it.
 func New(opts Options) *Delivery {
-	opts.Log = logging.OrNotice(opts.Log, opts.Notice)
+	opts.Log = logging.OrDiscard(opts.Log)
 	d := &Delivery{opts: opts, acks: map[string]uint64{}, dirty: make(chan struct{}, 1), alerted: make(chan struct{}, 1)}
 	d.reports = map[string]outbox.Report{}
 

@@ -15,6 +15,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/fsm/outbox"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/sinks"
@@ -145,7 +146,7 @@ func start(t *testing.T, all ...sinks.Sink) (*world, *deliver.Delivery) {
 		names = append(names, deliver.CursorName(s, "n0"))
 	}
 	ob.Register(names)
-	d := deliver.New(deliver.Options{Node: "n0", Sinks: all, Source: w, Leadership: w, Submit: w, Rand: rand.New(rand.NewPCG(1, 2)), Notice: w.say})
+	d := deliver.New(deliver.Options{Node: "n0", Sinks: all, Source: w, Leadership: w, Submit: w, Rand: rand.New(rand.NewPCG(1, 2)), Log: testlog.Messages(w.say)})
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() { defer close(done); d.Run(ctx) }()

@@ -12,6 +12,7 @@ import (
 	"signalbox/core/deliver"
 	"signalbox/core/fsm/outbox"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/sinks"
 )
 
@@ -78,7 +79,7 @@ func TestADatabaseThatBeganAnewIsFilled(t *testing.T) {
 				var log strings.Builder
 				d := deliver.New(deliver.Options{Node: "n0", Sinks: []sinks.Sink{s}, Source: w, Leadership: w, Submit: w, Rand: rand.New(rand.NewPCG(1, 2)),
 					Applied: func() uint64 { return 10 }, Current: func() bool { return true },
-					Notice: func(text string) { log.WriteString(text + "\n") },
+					Log: testlog.Messages(func(text string) { log.WriteString(text + "\n") }),
 					FetchCopy: func(context.Context, string) (string, error) {
 						if c.alone {
 							return "", errors.New("no other node is known")

@@ -13,6 +13,7 @@ import (
 
 	"signalbox/core/fsm"
 	sampling "signalbox/deploy/dev/sample"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/alert"
@@ -55,7 +56,7 @@ type troubledAgent struct {
 func newTroubledFleet(t *testing.T, level int, seed uint64) *troubledFleet {
 	f := &troubledFleet{network: &network{t: t, clock: clockStart}, Rand: rand.New(rand.NewPCG(seed, uint64(level)))}
 	opts := fsm.Options{Engine: engine.DefaultOptions(), LargeFleet: int(seed%2) * 3, MaxAgents: 7, Run: f.run,
-		Notice: func(text string) { fmt.Fprintln(&f.results, text) }}
+		Log: testlog.Messages(func(text string) { fmt.Fprintln(&f.results, text) })}
 	opts.RunsPooled = true
 	opts.Engine.DefaultLateness = 24 * 3600 * second
 	var err error

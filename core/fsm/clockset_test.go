@@ -9,6 +9,7 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/core/fsm/outbox"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 )
@@ -36,7 +37,7 @@ func (c *clockRun) machine(first bool) *fsm.Machine {
 	o.DefaultLateness = 24 * time.Hour.Microseconds()
 	opts := fsm.Options{Engine: o, Outbox: outbox.Options{}}
 	if first {
-		opts.Notice = func(text string) { c.notices = append(c.notices, text) }
+		opts.Log = testlog.Messages(func(text string) { c.notices = append(c.notices, text) })
 		opts.Observe = func(_ uint64, at int64, out *engine.Output) {
 			if at <= c.last {
 				c.t.Errorf("hybrid time went from %d to %d", c.last, at)

@@ -62,8 +62,6 @@ type Options struct {
 
 	// Log gets what an operator should find in the log of every node. If it is nil, Notice is used.
 	Log *slog.Logger
-	// Notice gets the messages if there is no Log; it must be quick.
-	Notice func(text string)
 
 	// History stores the engine's input. It may be nil.
 	History *history.Store
@@ -236,7 +234,7 @@ func (m *Machine) newState() (*state, error) {
 	}
 	s := &state{meta: meta{group: m.opts.Group, level: m.opts.Engine.Level}, outbox: ob}
 	s.conditions = map[string]string{}
-	s.host.log = logging.OrNotice(m.opts.Log, m.opts.Notice)
+	s.host.log = logging.OrDiscard(m.opts.Log)
 	s.tracker = agents.New(&s.host, m.agentLimits(s), s.features())
 	return s, nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"signalbox/core/fsm"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 )
@@ -19,7 +20,7 @@ func (g guilty) End(bool)                                     {}
 func TestOnlyTheQueryIsSuspended(t *testing.T) {
 	for level := engine.FirstLevel; level <= engine.Level; level++ {
 		var said []string
-		m, err := fsm.New(fsm.Options{Engine: engine.DefaultOptions(), Notice: func(text string) { said = append(said, text) },
+		m, err := fsm.New(fsm.Options{Engine: engine.DefaultOptions(), Log: testlog.Messages(func(text string) { said = append(said, text) }),
 			Crashes: guilty{4: {"one", "", "one"}, 5: {"one"}, 6: {"alert g/r", "alert g/r"}}})
 		if err != nil {
 			t.Fatal(err)
@@ -49,7 +50,7 @@ func TestOnlyTheQueryIsSuspended(t *testing.T) {
 }
 
 func TestAPollThatIsSetAsideCountsAsFailed(t *testing.T) {
-	m, err := fsm.New(fsm.Options{Engine: engine.DefaultOptions(), Crashes: guilty{4: {"", ""}}, Notice: func(string) {}})
+	m, err := fsm.New(fsm.Options{Engine: engine.DefaultOptions(), Crashes: guilty{4: {"", ""}}})
 	if err != nil {
 		t.Fatal(err)
 	}

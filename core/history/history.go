@@ -46,9 +46,8 @@ type Options struct {
 	// MaxBytes is the quota. 0 means the free space, less a reserve.
 	MaxBytes int64
 
-	// If Log is nil, the messages go to Notice, which may be nil too.
-	Log    *slog.Logger
-	Notice func(text string)
+	// It may be nil.
+	Log *slog.Logger
 
 	// Room returns the free space on the disk, in bytes.
 	Room func() (free int64)
@@ -151,7 +150,7 @@ type Store struct {
 // Open indexes the files in opt.Dir and starts the writer. Damaged and missing parts become holes.
 func Open(opt Options) (*Store, error) {
 	opt.Keep = cmp.Or(opt.Keep, DefaultKeep)
-	opt.Log = logging.OrNotice(opt.Log, opt.Notice)
+	opt.Log = logging.OrDiscard(opt.Log)
 	if err := atomicfile.MkdirAll(opt.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("history: %w", err)
 	}

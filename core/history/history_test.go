@@ -14,6 +14,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"signalbox/deploy/dev/testlog"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -130,7 +131,7 @@ func rowsOf(b *column.Batch) (out []string) {
 }
 
 func open(t testing.TB, dir string) *Store {
-	s, err := Open(Options{Dir: dir, Notice: func(text string) { t.Log(text) }})
+	s, err := Open(Options{Dir: dir, Log: testlog.Messages(func(text string) { t.Log(text) })})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -497,7 +498,7 @@ func TestForget(t *testing.T) {
 func TestRoom(t *testing.T) {
 	free := int64(4 << 20)
 	l := newLog(9)
-	s, err := Open(Options{Dir: t.TempDir(), Room: func() int64 { return free }, Notice: func(string) {}})
+	s, err := Open(Options{Dir: t.TempDir(), Room: func() int64 { return free }})
 	if err != nil {
 		t.Fatal(err)
 	}

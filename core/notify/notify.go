@@ -55,8 +55,6 @@ type Options struct {
 	Transport http.RoundTripper
 	// Log gets the log messages. If it is nil, Notice gets them.
 	Log *slog.Logger
-	// Notice may be nil.
-	Notice func(text string)
 
 	// Forgotten lists the forgotten devices, oldest first. If it is nil, their retained topics are not cleared.
 	Forgotten func() []sinks.Tombstone
@@ -88,7 +86,7 @@ type parsed struct {
 // New returns a notifier; Run starts it.
 func New(opts Options) *Notifier {
 	opts.ExternalURL = strings.TrimSuffix(opts.ExternalURL, "/")
-	opts.Log = logging.OrNotice(opts.Log, opts.Notice)
+	opts.Log = logging.OrDiscard(opts.Log)
 	return &Notifier{opts: opts, client: service.New(opts.Transport), parsed: map[string]parsed{}}
 }
 

@@ -194,7 +194,7 @@ func (w *world) leads(during func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		notify.New(notify.Options{State: w, Leadership: w, Ack: w.ack, Secrets: w.secrets, Transport: cmp.Or[http.RoundTripper](w.network, w), ExternalURL: "https://box", Notice: func(string) {}}).Run(ctx)
+		notify.New(notify.Options{State: w, Leadership: w, Ack: w.ack, Secrets: w.secrets, Transport: cmp.Or[http.RoundTripper](w.network, w), ExternalURL: "https://box"}).Run(ctx)
 	}()
 	during()
 	cancel()

@@ -40,7 +40,7 @@ func TestOnlyTheLabelsThatARuleSpellsOutAreJSON(t *testing.T) {
 		}
 		r := &receiver{payload: p, zone: time.UTC}
 		state := &declaredRules{rules: []alert.Rule{{Group: "g", Name: "A", Labels: []alert.Label{{Name: "x", Value: c.source}}}}}
-		n := New(Options{State: state, Notice: func(string) {}})
+		n := New(Options{State: state})
 		firing := &change{Transition: alert.Transition{Group: "g", Rule: "A", To: alert.Firing,
 			Labels: []alert.Label{{Name: "id", Value: `C:\new`}, {Name: "x", Value: c.value}}}}
 

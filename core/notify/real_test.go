@@ -29,7 +29,7 @@ import (
 func try(t *testing.T, receivers string, secrets ...string) (answer string, err error) {
 	t.Helper()
 	w := newWorld(t, receivers)
-	return notify.New(notify.Options{State: w, Leadership: w, Ack: w.ack, Secrets: strings.Join(secrets, ""), ExternalURL: "https://box", Notice: func(string) {}}).Test(t.Context(), w.receivers[0].Name)
+	return notify.New(notify.Options{State: w, Leadership: w, Ack: w.ack, Secrets: strings.Join(secrets, ""), ExternalURL: "https://box"}).Test(t.Context(), w.receivers[0].Name)
 }
 
 // TestAlertmanager: the real one has our alerts while they fire.

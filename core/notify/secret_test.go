@@ -17,8 +17,7 @@ func TestMissingSecretIsReportedUntilEitherFolderHasIt(t *testing.T) {
 	t.Setenv("SIGNALBOX_SECRETS_DIR", mounted)
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, "[{name: boss, url: 'file:hook'}]")
-		n := notify.New(notify.Options{State: w, Leadership: w, Ack: w.ack, Secrets: own, Transport: w,
-			Notice: func(string) {}})
+		n := notify.New(notify.Options{State: w, Leadership: w, Ack: w.ack, Secrets: own, Transport: w})
 		go n.Run(t.Context())
 		expectError := func(want string) {
 			t.Helper()

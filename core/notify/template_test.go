@@ -8,6 +8,7 @@ import (
 	"signalbox/core/document"
 	"signalbox/core/notify"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
 	"signalbox/internal/feature"
@@ -23,7 +24,7 @@ func firstCall(t *testing.T, keys, value, summary string) (body, failure string)
 		var calls recordedCalls
 		logged := ""
 		n := notify.New(notify.Options{State: w, Leadership: w, Ack: w.ack, Transport: &calls,
-			Notice: func(text string) { w.set(func() { logged = text }) }})
+			Log: testlog.Messages(func(text string) { w.set(func() { logged = text }) })})
 		go n.Run(t.Context())
 		w.turns(alert.Firing, `19" rack`)
 		time.Sleep(time.Minute)

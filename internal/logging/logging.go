@@ -2,6 +2,7 @@
 package logging
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -71,3 +72,6 @@ func (w writer) Write(line []byte) (int, error) {
 	}
 	return len(line), nil
 }
+
+// OrDiscard returns log, or a logger that discards everything if log is nil.
+func OrDiscard(log *slog.Logger) *slog.Logger { return cmp.Or(log, slog.New(slog.DiscardHandler)) }

@@ -45,14 +45,3 @@ func TestUnknownSettingsAreRefused(t *testing.T) {
 		}
 	}
 }
-
-func TestACallbackGetsOnlyTheMessagesAndOnlyWithoutALogger(t *testing.T) {
-	var out, noticed strings.Builder
-	notice := func(text string) { noticed.WriteString(text) }
-	OrNotice(nil, nil).Error("dropped")
-	OrNotice(nil, notice).With("sink", "kafka").Info("first", "table", "t")
-	OrNotice(To(&out), notice).Info("second", "table", "t")
-	if noticed.String() != "first" || !strings.HasSuffix(out.String(), "level=INFO msg=second table=t\n") {
-		t.Errorf("the callback got %q, and the logger %q", &noticed, &out)
-	}
-}

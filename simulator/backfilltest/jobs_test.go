@@ -11,6 +11,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/history"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/internal/errcode"
@@ -89,7 +90,8 @@ func TestATombstoneIsErasedOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		restarted.Run(ctx, func() bool { return true }, func(problem string) { t.Error(problem) })
+		restarted.Log = testlog.Messages(func(problem string) { t.Error(problem) })
+		restarted.Run(ctx, func() bool { return true })
 	})
 	if flushes != 1 {
 		t.Errorf("results.db was flushed %d times in a minute", flushes)

@@ -11,6 +11,7 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/engine"
 	"signalbox/sinks"
 	"signalbox/sinks/sqlite"
@@ -137,7 +138,8 @@ func (s *site) takeOver() {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		other := s.newCatalog("n1", s.submitter(-1))
-		other.Run(ctx, func() bool { return other.Learning() != nil }, func(problem string) { t.Error(problem) })
+		other.Log = testlog.Messages(func(problem string) { t.Error(problem) })
+		other.Run(ctx, func() bool { return other.Learning() != nil })
 		if left := other.Learning(); left != nil {
 			t.Errorf("not finished: %+v", left)
 		}

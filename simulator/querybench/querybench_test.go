@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"signalbox/core/history"
+	"signalbox/deploy/dev/testlog"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/sinks"
@@ -48,7 +49,7 @@ func must(b *testing.B, err error) {
 const columns = "(time TIMESTAMP, id STRING, line STRING, riders BIGINT, speed DOUBLE) OPTIONS (key 'id');"
 
 func BenchmarkHistory(b *testing.B) {
-	s, err := history.Open(history.Options{Dir: b.TempDir(), Notice: func(text string) { b.Log(text) }})
+	s, err := history.Open(history.Options{Dir: b.TempDir(), Log: testlog.Messages(func(text string) { b.Log(text) })})
 	must(b, err)
 	defer s.Close()
 	e := engine.New(engine.Options{Readings: func() engine.Readings { return s.View().Readings }})

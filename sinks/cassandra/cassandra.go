@@ -32,6 +32,7 @@ import (
 
 	"github.com/gocql/gocql"
 
+	"signalbox/internal/condition"
 	"signalbox/internal/cqlclient"
 	"signalbox/sinks"
 	"signalbox/sinks/bookmark"
@@ -111,7 +112,7 @@ var (
 	_ sinks.Verifier      = (*Sink)(nil)
 	_ sinks.Adviser       = (*Sink)(nil)
 	_ sinks.KeyReader     = (*Sink)(nil)
-	_ sinks.Noticer       = (*Sink)(nil)
+	_ condition.Source    = (*Sink)(nil)
 )
 
 // Open creates the sink. It does not connect.

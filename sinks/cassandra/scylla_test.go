@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/internal/condition"
 	"signalbox/sinks"
 )
 
@@ -24,7 +25,7 @@ func TestPrintedStatementsFitScyllaDB(t *testing.T) {
 	l.scylla = true
 	s.reconcile(t.Context(), l, existingTable{name: l.name, ttl: 7776000, comment: commentRecord(day, "2 DAYS", o),
 		compaction: map[string]string{"class": "TimeWindowCompactionStrategy", "compaction_window_size": "2"}})
-	if got := s.Notices(); got != nil {
+	if got := condition.Messages(s.Conditions()); got != nil {
 		t.Errorf("of a table that fits: %q", got)
 	}
 }

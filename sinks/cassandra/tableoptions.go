@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/internal/condition"
+
 	"github.com/gocql/gocql"
 )
 
@@ -221,11 +223,12 @@ func (v existingTable) compactionWith(window string) string {
 	return "compaction = {" + strings.Join(pairs, ", ") + "}"
 }
 
-// Notices implements sinks.Noticer.
-func (s *Sink) Notices() (notices []string) {
+// Conditions implements condition.Source.
+func (s *Sink) Conditions() []condition.Condition {
+	var notices []string
 	for _, text := range s.notices.Range {
 		notices = append(notices, text.(string))
 	}
 	slices.Sort(notices)
-	return notices
+	return condition.Each(condition.SinkAdvice, "", notices...)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/gocql/gocql"
 
 	"signalbox/engine/column"
+	"signalbox/internal/condition"
 	"signalbox/sinks"
 )
 
@@ -33,7 +34,7 @@ func changedSettings(t *testing.T, o Options, reader *gocql.Session) {
 		if err != nil || versions[0].compaction["compaction_window_size"] != window {
 			t.Errorf("want a compaction window of %s days: %+v, %v", window, versions, err)
 		}
-		notices := strings.Join(s.Notices(), " ")
+		notices := strings.Join(condition.Messages(s.Conditions()), " ")
 		if !strings.Contains(notices, notice) || notice == "" && notices != "" {
 			t.Errorf("notices %q, want %q", notices, notice)
 		}
@@ -174,7 +175,7 @@ func TestAWindowThatFitsTheRetentionStaysWithoutANotice(t *testing.T) {
 		compaction: map[string]string{"class": "TimeWindowCompactionStrategy", "compaction_window_size": "1"}}
 	notices := func() string { // without create_schema, they have what the sink would alter
 		s.reconcile(t.Context(), layoutOf(&table), v)
-		return strings.Join(s.Notices(), " ")
+		return strings.Join(condition.Messages(s.Conditions()), " ")
 	}
 	const recorded = "signalbox: route_load; window=1 DAYS; bucket=24h0m0s ttl=7776000"
 	if got := notices(); strings.Contains(got, "compaction") || !strings.Contains(got, recorded) {

@@ -34,6 +34,7 @@ import (
 
 	"signalbox/engine/column/codec"
 	"signalbox/internal/atomicfile"
+	"signalbox/internal/condition"
 	"signalbox/internal/errcode"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
@@ -76,7 +77,7 @@ type Sink struct {
 var (
 	_ sinks.Sink         = (*Sink)(nil)
 	_ sinks.TableCursors = (*Sink)(nil)
-	_ sinks.Noticer      = (*Sink)(nil)
+	_ condition.Source   = (*Sink)(nil)
 )
 
 // manifest is the content of cursor.json.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
+	"signalbox/internal/condition"
 	"signalbox/sinks/parquet"
 )
 
@@ -54,13 +55,14 @@ func followsJSON(path string) bool {
 	return i >= 0 && parquet.IsFlatFile(filepath.Join(filepath.Dir(path), entries[i].Name()))
 }
 
-// Notices implements sinks.Noticer.
-func (s *Sink) Notices() (notices []string) {
+// Conditions implements condition.Source.
+func (s *Sink) Conditions() []condition.Condition {
+	var notices []string
 	for dir := range s.mixed.Range {
 		notices = append(notices, fmt.Sprintf("Older Parquet files in %s store structs, arrays and maps as JSON strings, "+
 			"and newer ones as nested columns, so one query cannot read both. "+
 			"Set files.nested to json for strings, or to columns to confirm the change.", dir))
 	}
 	slices.Sort(notices)
-	return notices
+	return condition.Each(condition.SinkAdvice, "", notices...)
 }

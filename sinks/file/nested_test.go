@@ -7,6 +7,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"signalbox/engine/column"
+	"signalbox/internal/condition"
 	"signalbox/sinks"
 	"signalbox/sinks/file"
 )
@@ -27,7 +28,7 @@ func TestNestedColumnsAndJSONStringsHaveDifferentNames(t *testing.T) {
 		if err := s.Write(t.Context(), []sinks.Batch{b}, b.Index); err != nil {
 			t.Fatal(err)
 		}
-		if notices := s.Notices(); (len(notices) == 1) != (nested == "") {
+		if notices := condition.Messages(s.Conditions()); (len(notices) == 1) != (nested == "") {
 			t.Errorf("nested: %q: notices %q", nested, notices)
 		}
 	}

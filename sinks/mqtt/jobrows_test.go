@@ -8,6 +8,7 @@ import (
 
 	"signalbox/deploy/dev/bubble"
 	"signalbox/engine/column"
+	"signalbox/internal/condition"
 	"signalbox/internal/lists"
 	"signalbox/sinks"
 )
@@ -88,7 +89,7 @@ func TestOnlyABurstOfJobRowsIsReported(t *testing.T) {
 			for range step.rows {
 				s.flood.count(&message{inSeries: true, batch: &sinks.Batch{OfJob: step.ofJob}})
 			}
-			if got := s.Notices(); len(got) != step.notices {
+			if got := condition.Messages(s.Conditions()); len(got) != step.notices {
 				t.Errorf("%+v: the notices are %q", step, got)
 			}
 		}
@@ -103,7 +104,7 @@ func TestOnlyABurstOfJobRowsIsReported(t *testing.T) {
 		for i := range list {
 			s.flood.count(&list[i])
 		}
-		if got := s.Notices(); err != nil || len(got) > 0 {
+		if got := condition.Messages(s.Conditions()); err != nil || len(got) > 0 {
 			t.Errorf("without job rows: the notices are %q, %v", got, err)
 		}
 	})

@@ -32,6 +32,7 @@ import (
 	"time"
 
 	"signalbox/internal/conceal"
+	"signalbox/internal/condition"
 	"signalbox/internal/lists"
 	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
@@ -128,7 +129,7 @@ var (
 	_ sinks.JobWarner     = (*Sink)(nil)
 	_ sinks.Locator       = (*Sink)(nil)
 	_ sinks.Lacking       = (*Sink)(nil)
-	_ sinks.Noticer       = (*Sink)(nil)
+	_ condition.Source    = (*Sink)(nil)
 	_ commands.Sender     = (*Sink)(nil)
 )
 

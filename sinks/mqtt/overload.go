@@ -70,9 +70,6 @@ func (o *overload) end(err error, outOfTime bool) {
 	}
 }
 
-// Notices implements sinks.Noticer.
-func (s *Sink) Notices() []string { return condition.Messages(s.Conditions()) }
-
 // Conditions implements condition.Source.
 func (s *Sink) Conditions() []condition.Condition {
 	return slices.Concat(s.overload.conditions(), s.flood.conditions(), s.topics.Conditions(),

@@ -43,10 +43,10 @@ func TestOnlyAGrowingBacklogSkipsRows(t *testing.T) {
 			}
 			stated := condition.Counts(s.Conditions())[condition.SinkRowsSkipped] == 1
 			if got := o.skipped.Load(); got != c.skipped || stated != (got > 0) {
-				t.Errorf("%s: %d skipped, want %d: %q", c.what, got, c.skipped, s.Notices())
+				t.Errorf("%s: %d skipped, want %d: %q", c.what, got, c.skipped, condition.Messages(s.Conditions()))
 			}
 			time.Sleep(2 * reportSkippedFor)
-			if s.Notices() != nil {
+			if condition.Messages(s.Conditions()) != nil {
 				t.Errorf("%s: the notice stays", c.what)
 			}
 		})

@@ -27,6 +27,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"signalbox/internal/condition"
 	"signalbox/internal/pgclient"
 	"signalbox/sinks"
 )
@@ -60,7 +61,7 @@ var (
 	_ sinks.JobPacer     = (*Sink)(nil)
 	_ sinks.Follower     = (*Sink)(nil)
 	_ sinks.ClusterNamer = (*Sink)(nil)
-	_ sinks.Noticer      = (*Sink)(nil)
+	_ condition.Source   = (*Sink)(nil)
 )
 
 // Open validates the options and creates the sink. It does not connect.

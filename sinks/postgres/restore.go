@@ -133,9 +133,6 @@ func (w *writer) areGone(ctx context.Context, d *doubledRows) bool {
 	return !d.tooMany
 }
 
-// Notices implements sinks.Noticer.
-func (s *Sink) Notices() []string { return condition.Messages(s.Conditions()) }
-
 // Conditions implements condition.Source.
 func (s *Sink) Conditions() (list []condition.Condition) {
 	for _, c := range s.notices.Range {

@@ -43,7 +43,7 @@ func noRightToDelete(t *testing.T, fresh func() Options) {
 			if notice != "" && condition.Counts(s.Conditions())[condition.RowsDoubled] != 1 {
 				t.Errorf("%s: conditions %v", c.forbid, s.Conditions())
 			}
-			if got := strings.Join(s.Notices(), ""); !strings.Contains(got, notice) || notice == "" && got != "" {
+			if got := strings.Join(condition.Messages(s.Conditions()), ""); !strings.Contains(got, notice) || notice == "" && got != "" {
 				t.Errorf("%s: notice %q, want %q", c.forbid, got, notice)
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
+	"signalbox/internal/condition"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
@@ -82,7 +83,7 @@ func (s *store) settle() {
 	s.t.Helper()
 	for s.Maintain(s.t.Context()) {
 	}
-	if notices := s.Notices(); notices != nil {
+	if notices := condition.Messages(s.Conditions()); notices != nil {
 		s.t.Fatal(notices)
 	}
 }
@@ -431,7 +432,7 @@ func TestADamagedChunkCostsOnlyItsRows(t *testing.T) {
 		if lost == 0 || lost >= 2*s.sizes.chunk {
 			t.Errorf("%s: %d of %d rows are lost", finder, lost, len(all))
 		}
-		notices := s.Notices()
+		notices := condition.Messages(s.Conditions())
 		if len(notices) != 1 || !strings.Contains(notices[0], fmt.Sprint(lost, " rows of t from")) {
 			t.Errorf("%s: %q", finder, notices)
 		}

@@ -46,9 +46,6 @@ type maintenance struct {
 	checkedAt int64    // size of the file when findLargeTables last counted rows
 }
 
-// Notices implements sinks.Noticer.
-func (s *Sink) Notices() []string { return condition.Messages(s.Conditions()) }
-
 // Conditions implements condition.Source.
 func (s *Sink) Conditions() []condition.Condition {
 	var failures []string

@@ -30,13 +30,13 @@ type Sink struct {
 	sinks.Locator
 	sinks.Maintainer
 	sinks.NewestKeeper
-	sinks.Noticer
 	sinks.Rekeyer
 	sinks.Reorderable
 	sinks.Replica
 	sinks.Resendable
 	sinks.Retainer
 	sinks.Selective
+	condition.Source
 
 	// These are nil if the sink lacks them.
 	AlertHistorian   sinks.AlertHistorian
@@ -85,13 +85,13 @@ func Of(s sinks.Sink) *Sink {
 		Locator:       as[sinks.Locator](s, defaults{}),
 		Maintainer:    as[sinks.Maintainer](s, defaults{}),
 		NewestKeeper:  as[sinks.NewestKeeper](s, defaults{}),
-		Noticer:       as[sinks.Noticer](s, defaults{}),
 		Rekeyer:       as[sinks.Rekeyer](s, defaults{}),
 		Reorderable:   as[sinks.Reorderable](s, defaults{}),
 		Replica:       as[sinks.Replica](s, defaults{}),
 		Resendable:    as[sinks.Resendable](s, defaults{}),
 		Retainer:      as[sinks.Retainer](s, defaults{}),
 		Selective:     as[sinks.Selective](s, defaults{}),
+		Source:        as[condition.Source](s, defaults{}),
 
 		AlertHistorian:   as[sinks.AlertHistorian](s, nil),
 		Commands:         as[commands.Sender](s, nil),
@@ -124,15 +124,6 @@ func as[Capability any](s sinks.Sink, otherwise Capability) Capability {
 		return c
 	}
 	return otherwise
-}
-
-// Conditions implements condition.Source. If the sink is not a condition.Source itself, its notices are returned as
-// advice.
-func (s *Sink) Conditions() []condition.Condition {
-	if source, ok := s.Sink.(condition.Source); ok {
-		return source.Conditions()
-	}
-	return condition.Each(condition.SinkAdvice, "", s.Notices()...)
 }
 
 // TakesTable reports whether the sink takes the rows of a table, by its settings or by the table's options.
@@ -172,7 +163,7 @@ func (defaults) Change(_, _ sinks.Table) (what string, together bool) { return "
 func (defaults) CompleteFrom(sinks.Table) (int64, error)              { return math.MaxInt64, nil }
 func (defaults) NoteGap() error                                       { return nil }
 func (defaults) Missing() string                                      { return "" }
-func (defaults) Notices() []string                                    { return nil }
+func (defaults) Conditions() []condition.Condition                    { return nil }
 func (defaults) Locate(t sinks.Table) string                          { return t.Name }
 func (defaults) Load() error                                          { return nil }
 func (defaults) Maintain(context.Context) (more bool)                 { return false }

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/testlog"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
-	"signalbox/internal/logging"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the results into testdata/*.txt; read every changed line afterwards")
@@ -390,5 +390,5 @@ func TestAnAgentCannotAddStreamsWithoutBound(t *testing.T) {
 }
 
 func (s *scenario) Log() *slog.Logger {
-	return logging.OrNotice(nil, func(string) { s.remark("Notice") })
+	return testlog.Messages(func(string) { s.remark("Notice") })
 }

@@ -85,7 +85,7 @@ func (f *follower) attach(n *node) (sink sinks.Sink, run func(context.Context)) 
 	s.SetHistory(n.results)
 	s.SetNode(fsm.CommandNode{Machine: n.machine, Submit: n.Submit,
 		Time: func() time.Time { return time.UnixMicro(n.clock.Load()) }})
-	notifier := notify.New(notify.Options{State: n.machine, Leadership: n, Notice: func(string) {},
+	notifier := notify.New(notify.Options{State: n.machine, Leadership: n,
 		Forgotten: n.machine.Tombstones, EndsLostEpisode: n.machine.EndsLostEpisode,
 		Ack: func(_ context.Context, cursor string, upTo uint64) error {
 			n.append(fsm.SinkAckItem(fsm.SinkAck{Cursors: []fsm.SinkCursor{{Name: cursor, UpTo: upTo}}}))
