@@ -79,10 +79,11 @@ race:
 e2e: build
 	@$(call tests,$(ALIKE),$(call chosen,$(E2E)),$(FRESH) -parallel $$(($(JOBS) + 1)) -timeout 70m)
 
-lint: ## formatting, vet and staticcheck
+lint: ## formatting, vet, staticcheck and unreachable code
 	@! gofmt -l cmd core deploy edge engine internal raftstore simulator sinks | sed 's/^/not formatted: /' | grep .
 	@GOGC=300 $(ALIKE) $(REPORT) $(GO) vet ./...
 	@GOGC=300 $(ALIKE) $(REPORT) $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
+	@GOGC=300 GO='$(GO)' $(ALIKE) $(REPORT) deploy/dev/deadcode.sh
 
 scripts: ## lint the shell scripts, the web UI's JavaScript and the Python
 	@$(REPORT) shellcheck --severity warning .ci/run $$(find deploy -name '*.sh')

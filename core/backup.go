@@ -123,7 +123,7 @@ func (n *Node) stageAndWrite(ctx context.Context, p *parts, dir string, begin fu
 		return err
 	}
 
-	return backup.WriteWith(contextWriter{ctx, begin(backup.Name(about.Cluster, about.Time))}, about, results, dir, files...)
+	return backup.Write(contextWriter{ctx, begin(backup.Name(about.Cluster, about.Time))}, about, results, dir, files...)
 }
 
 // repairPollInterval is how often a backup checks whether the holes in history have been repaired.

@@ -72,7 +72,7 @@ func (n *Node) sweepHistory(ctx context.Context, s *history.Store) {
 		if expired {
 			wait = 0
 		}
-		if err := errors.Join(err, s.SweepContext(ctx)); err != nil && ctx.Err() == nil {
+		if err := errors.Join(err, s.Sweep(ctx)); err != nil && ctx.Err() == nil {
 			n.log.Warn(fmt.Sprintf("history: cannot rewrite a file, trying again in %s: %v", sweepRetry, err))
 			wait = sweepRetry
 		}

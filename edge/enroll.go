@@ -58,13 +58,8 @@ func (c *Config) findCertificates() {
 	}
 }
 
-// Enroll exchanges a code from `signalbox agents invite` for a certificate. The private key is generated here and never
-// leaves this machine.
-func Enroll(ctx context.Context, dataDir, code string) (agent string, err error) {
-	return Enrollment{DataDir: dataDir}.Run(ctx, code)
-}
-
-// Enrollment is Enroll with options.
+// Enrollment exchanges a code from `signalbox agents invite` for a certificate. The private key is generated here and
+// never leaves this machine.
 type Enrollment struct {
 	DataDir string
 	Core    []string // where the nodes are reached, if not at the addresses in the code

@@ -97,14 +97,14 @@ func TestEnrolAndRenew(t *testing.T) {
 	core := newIssuing(t)
 	dir := t.TempDir()
 	for want, code := range map[string]string{"no whole code": core.code(core.ca, "right")[:40], "not in force": core.code(core.ca, "wrong"), "authority is another one": core.code(newIssuing(t).ca, "right")} {
-		if _, err := Enroll(t.Context(), dir, code); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := (Enrollment{DataDir: dir}).Run(t.Context(), code); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("%v is left", left)
 	}
-	if name, err := Enroll(t.Context(), dir, core.code(core.ca, "right")+"\n"); err != nil || name != "bus1" {
+	if name, err := (Enrollment{DataDir: dir}).Run(t.Context(), core.code(core.ca, "right")+"\n"); err != nil || name != "bus1" {
 		t.Fatal(name, err)
 	}
 	cfg := config.Defaults[Config]()

@@ -20,7 +20,7 @@ func TestTheAgentFollowsTheCA(t *testing.T) {
 	both := slices.Concat(old.ca, next.ca)
 	for _, operators := range []bool{false, true} {
 		cfg := Config{DataDir: t.TempDir()}
-		must(Enroll(t.Context(), cfg.DataDir, old.code(old.ca, "right")))
+		must((Enrollment{DataDir: cfg.DataDir}).Run(t.Context(), old.code(old.ca, "right")))
 		if operators {
 			cfg.TLS = certs.In(cfg.certDir(), certs.AgentFile)
 		}
@@ -56,7 +56,7 @@ func TestTheAgentFollowsTheCA(t *testing.T) {
 func TestACAAddedByHandStays(t *testing.T) {
 	old, next := newIssuing(t), newIssuing(t)
 	cfg, both := Config{DataDir: t.TempDir()}, slices.Concat(old.ca, next.ca)
-	must(Enroll(t.Context(), cfg.DataDir, old.code(old.ca, "right")))
+	must((Enrollment{DataDir: cfg.DataDir}).Run(t.Context(), old.code(old.ca, "right")))
 	cfg.findCertificates()
 	must(0, os.Remove(filepath.Join(cfg.certDir(), learnedFile))) // as after signalbox cert agent
 	must(0, os.WriteFile(cfg.TLS.CA, both, 0o600))
@@ -79,7 +79,7 @@ func TestACAAddedByHandStays(t *testing.T) {
 
 func TestARenewalThatGainsNothingIsRepeated(t *testing.T) {
 	core, cfg := newIssuing(t), Config{DataDir: t.TempDir()}
-	must(Enroll(t.Context(), cfg.DataDir, core.code(core.ca, "right")))
+	must((Enrollment{DataDir: cfg.DataDir}).Run(t.Context(), core.code(core.ca, "right")))
 	cfg.findCertificates()
 	var c credentials
 	must(0, c.open(cfg, time.Now))

@@ -5,12 +5,8 @@ import (
 
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
-	"signalbox/engine/rules"
 	"signalbox/internal/feature"
 )
-
-// MaxAgain is how many kept readings a rule re-evaluates in one entry. The rest follow in the next entries.
-const MaxAgain = rules.MaxAgain
 
 // Rules returns the alert rules in force.
 func (e *Engine) Rules() []alert.Rule { return e.alerts.Set().Rules() }

@@ -1,22 +1,12 @@
 package engine
 
 import (
-	"signalbox/engine/column"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 )
 
-// CheckQuery compiles a read-only query against the catalog after the change, and returns its columns. It assumes a
-// node that keeps readings and results and has the given system tables, so it works without a cluster.
-func (p *Plan) CheckQuery(text string, system []SystemTable) (*column.Schema, error) {
-	prepared, err := p.prepare(Dialect{}, text, system)
-	if err != nil {
-		return nil, err
-	}
-	return prepared.Schema(), nil
-}
-
-// PlanQuery is CheckQuery that returns the query's plan.
+// PlanQuery compiles a read-only query against the catalog after the change, and returns its plan. It assumes a node
+// that keeps readings and results and has the given system tables, so it works without a cluster.
 func (p *Plan) PlanQuery(text string, system []SystemTable) (root plan.Node, err error) {
 	keep := func(q *sql.Query, planned plan.Node) (*sql.Query, error) {
 		root = planned

@@ -11,7 +11,7 @@ import (
 
 // A table with OVER can be recomputed by replaying only recent history in a branch. This file finds out whether such a
 // replay began early enough. "Live" refers to the running table, as opposed to the replay. A graft copies the replay's
-// state into the live table; see Engine.GraftPartitionsFrom.
+// state into the live table; see Engine.GraftPartitions.
 
 // Probe watches a replay that begins at some event time, and finds the rows of a table for which an OVER looks further
 // back than that. Such a row is wrong in the replay, unless the live state shows that its partition has no earlier

@@ -195,9 +195,9 @@ func (s *Spared) Selects(rows *column.Batch, time string) func(row int) bool {
 	}
 }
 
-// GraftPartitionsFrom replaces the state of a table's OVER with the state from a branch that has seen the readings from
+// GraftPartitions replaces the state of a table's OVER with the state from a branch that has seen the readings from
 // an event time on. It affects only the partitions that are in the groups and not spared. It emits nothing.
-func (e *Engine) GraftPartitionsFrom(branch *Engine, from int64, table string, groups Groups, spared *Spared) {
+func (e *Engine) GraftPartitions(branch *Engine, from int64, table string, groups Groups, spared *Spared) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
@@ -208,7 +208,7 @@ func (e *Engine) GraftPartitionsFrom(branch *Engine, from int64, table string, g
 		inGroups := e.cat.inGroups(groups)(over, partitions)
 		return func(row int) bool { return inGroups(row) && spared.before(keys, row) != math.MaxInt64 }
 	}
-	e.cat.find(table).pipe.GraftPartitionsFrom(branch.cat.find(table).pipe, from, replaced)
+	e.cat.find(table).pipe.GraftPartitions(branch.cat.find(table).pipe, from, replaced)
 }
 
 // inGroups returns a test for whether a partition belongs to one of the groups.

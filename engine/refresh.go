@@ -2,8 +2,6 @@ package engine
 
 import (
 	"math"
-	"slices"
-	"strings"
 
 	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
@@ -94,17 +92,6 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 		}
 	}
 	return out
-}
-
-// Refreshed reports whether one of the tables, or a table that they read, was ever refreshed. A backfill then has to
-// replay in event-time order too, or it would lose the late readings again.
-func (p *Plan) Refreshed(tables []string) bool {
-	p.e.mu.Lock()
-	defer p.e.mu.Unlock()
-	involved := p.next.withInputs(tables, nil)
-	return slices.ContainsFunc(p.next.list, func(r *relation) bool {
-		return r.refreshed && involved[strings.ToLower(r.Name)]
-	})
 }
 
 // Results returns the rows that a streaming table has in memory, oldest first.

@@ -199,11 +199,6 @@ func (n *Node) Run(ctx context.Context) error {
 	return n.Node.Run(ctx)
 }
 
-// Run opens a node and serves until ctx ends.
-func Run(ctx context.Context, cfg Config, version string, log io.Writer) error {
-	return run(ctx, cfg, version, cfg.Logging().New(log), log)
-}
-
 // Logging returns the settings of the log.
 func (c *Config) Logging() logging.Settings {
 	return logging.Settings{Level: c.Core.LogLevel, Format: c.Core.LogFormat}

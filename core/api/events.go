@@ -161,11 +161,6 @@ func (l *listener) noteGeneration(generation any) {
 	}
 }
 
-// ServeHTTP serves one listener. It has no catalog, so it accepts any table name.
-func (e *Events) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	e.serve(w, r, nil, func() bool { return true })
-}
-
 // serve sends events until the client leaves or its table no longer exists.
 func (e *Events) serve(w http.ResponseWriter, r *http.Request, generation func() any, exists func() bool) {
 	if generation == nil {

@@ -45,7 +45,7 @@ func (s *Server) forget(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err := s.Catalog.CatchUp(r.Context()); err != nil {
 		return nil, err
 	}
-	return s.Catalog.ForgetReadings(r.Context(), catalog.ForgetRequest(req))
+	return s.Catalog.Forget(r.Context(), catalog.ForgetRequest(req))
 }
 
 func (x *reader) export(w http.ResponseWriter, r *http.Request) (any, error) {

@@ -87,19 +87,14 @@ var (
 	ErrNewer = errcode.Errorf(errcode.Invalid, "it was made by a newer Signalbox: use that version")
 )
 
-// Write writes a backup of files, which are in dir.
-func Write(w io.Writer, about About, dir string, files ...string) error {
-	return WriteWith(w, about, nil, dir, files...)
-}
-
 // Results is the content of ResultsFile.
 type Results interface {
 	io.Reader
 	Size() int64
 }
 
-// WriteWith is like Write, but also streams results into the backup as ResultsFile, unless results is nil.
-func WriteWith(w io.Writer, about About, results Results, dir string, files ...string) error {
+// Write writes a backup of files, which are in dir. It streams results into it as ResultsFile, unless results is nil.
+func Write(w io.Writer, about About, results Results, dir string, files ...string) error {
 	zw, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
 		return err

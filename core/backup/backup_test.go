@@ -30,7 +30,7 @@ func sample(t *testing.T, size int) []byte {
 	if err := os.WriteFile(filepath.Join(dir, "state"), state, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := Write(&out, About{Cluster: "c1", Index: 7, Time: made, Node: "core1"}, dir, "state"); err != nil {
+	if err := Write(&out, About{Cluster: "c1", Index: 7, Time: made, Node: "core1"}, nil, dir, "state"); err != nil {
 		t.Fatal(err)
 	}
 	return out.Bytes()

@@ -16,7 +16,7 @@ func keep(t *testing.T, in Place, a About) (name string) {
 	if err := os.WriteFile(filepath.Join(dir, "state"), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := Write(&out, a, dir, "state"); err != nil {
+	if err := Write(&out, a, nil, dir, "state"); err != nil {
 		t.Fatal(err)
 	}
 	name = Name(a.Cluster, a.Time)

@@ -11,7 +11,7 @@ import (
 func TestDamagedHistoryFailsTheCheckButNotARestore(t *testing.T) {
 	dir, b := t.TempDir(), new(bytes.Buffer)
 	err := os.WriteFile(filepath.Join(dir, ReadingsFile), []byte("SBXHIST\x01half a block"), 0o600)
-	if err := errors.Join(err, Write(b, About{Cluster: "1", Index: 9}, dir, ReadingsFile)); err != nil {
+	if err := errors.Join(err, Write(b, About{Cluster: "1", Index: 9}, nil, dir, ReadingsFile)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Read(bytes.NewReader(b.Bytes()), ""); !errors.Is(err, ErrHistory) {

@@ -61,20 +61,10 @@ type Kept struct {
 	Before string `json:"before,omitempty"` // only the rows before this time; empty for all rows
 }
 
-// Forget is ForgetReadings for all data of a device or a person.
-func (c *Catalog) Forget(ctx context.Context, stream string, key map[string]string) (Forgotten, error) {
-	return c.ForgetReadings(ctx, ForgetRequest{Stream: stream, Key: key})
-}
-
-// PlanForget counts what Forget would delete, and changes nothing.
-func (c *Catalog) PlanForget(ctx context.Context, stream string, key map[string]string) (out Forgotten, err error) {
-	return c.ForgetReadings(ctx, ForgetRequest{Stream: stream, Key: key, DryRun: true})
-}
-
-// ForgetReadings deletes readings, and recomputes the rows that they contributed to, as far as history covers them.
+// Forget deletes readings, and recomputes the rows that they contributed to, as far as history covers them.
 // Without a range it also deletes the rows, state and alerts that have the key. Once the tombstone, which records the
 // deletion, is in the log, the cluster finishes the work even if ctx ends.
-func (c *Catalog) ForgetReadings(ctx context.Context, r ForgetRequest) (out Forgotten, err error) {
+func (c *Catalog) Forget(ctx context.Context, r ForgetRequest) (out Forgotten, err error) {
 	command, err := c.forgetCommand(ctx, r)
 	// Wait for the jobs that are already changing data of this stream. A repeated command thus returns when the first
 	// one has finished.

@@ -159,9 +159,6 @@ func (c *Catalog) imports(stream string) fsm.Imports {
 	return fsm.Imports{}
 }
 
-// ImportNotices returns the messages of ImportConditions.
-func (c *Catalog) ImportNotices() []string { return condition.Messages(c.ImportConditions()) }
-
 // ImportConditions reports the imports that have stored readings, but have not updated the tables yet.
 func (c *Catalog) ImportConditions() (out []condition.Condition) {
 	for _, x := range c.State.Imports() {

@@ -235,9 +235,6 @@ func (m MissedRows) Remedy() string {
 	return remedy
 }
 
-// RepairNotices returns the messages of RepairConditions.
-func (c *Catalog) RepairNotices() []string { return condition.Messages(c.RepairConditions()) }
-
 // RepairConditions reports the tables that wait for a repair which has failed, or which this node cannot run.
 func (c *Catalog) RepairConditions() (list []condition.Condition) {
 	for _, b := range c.State.Backlogs() {

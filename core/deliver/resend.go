@@ -49,11 +49,6 @@ type resending struct {
 	err    error
 }
 
-// Resends reports whether this node can fill the gaps of a sink.
-func Resends(sink sinks.Sink, all []sinks.Sink) bool {
-	return sinkset.Resolve(all...).FillsGaps(sinkset.Of(sink))
-}
-
 // resends reports whether this node fills a kind of gap of a sink. An endpoint gets only what an operator asks for.
 func (d *Delivery) resends(sink *sinkset.Sink, kind outbox.GapKind) bool {
 	return d.sinks.FillsGaps(sink) || (kind == outbox.Requested && d.sinks.Syncs(sink))

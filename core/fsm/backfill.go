@@ -46,9 +46,6 @@ func (l *Learn) Fields(f *wire.Fields) {
 	l.Rows.Fields(f)
 }
 
-// MaxTailBytes bounds the input that is recorded after a mark, which is the readings that arrive during an upload.
-const MaxTailBytes = job.MaxTailBytes
-
 // caughtUp is an uploaded branch that has run over the tail.
 type caughtUp struct {
 	*engine.Engine

@@ -324,7 +324,7 @@ func (x *deviceKey) Fields(f *wire.Fields) {
 }
 
 // ForgetItem removes the readings that a stream has received so far and whose columns have the values in key. It is the
-// command of feature level 2, and leaves the tables as they are; see TombstoneItem.
+// command of feature level 2, and leaves the tables as they are; see ForgetJobItem.
 func ForgetItem(stream string, key map[string]string) Item {
 	return record(ItemForget, &deviceKey{stream, maps.Clone(key)})
 }

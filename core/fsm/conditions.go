@@ -177,17 +177,6 @@ func (s *Status) Conditions() (list []condition.Condition) {
 	return list
 }
 
-// DelayNotices returns the messages of the conditions about agents that hold a stream back or lag behind it.
-func (s *Status) DelayNotices() []string { return s.notices(condition.AgentBehind) }
-
-// HintNotices returns the messages of the conditions about settings that agents suggest.
-func (s *Status) HintNotices() []string { return s.notices(condition.AgentHint) }
-
-func (s *Status) notices(code condition.Code) []string {
-	list := slices.DeleteFunc(s.Conditions(), func(c condition.Condition) bool { return c.Code != code })
-	return condition.Messages(condition.Fold(list, condition.MaxAlerts, time.Time{}))
-}
-
 // maxRemovals bounds meta.removals. Nodes and agents need a removal only until they have applied it.
 const maxRemovals = 1000
 

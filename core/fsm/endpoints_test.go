@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"signalbox/core/fsm"
+	"signalbox/core/fsm/job"
+	"signalbox/core/history"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 )
@@ -48,7 +50,7 @@ CREATE STREAMING TABLE totals OPTIONS (endpoint 'erp', mode 'update') AS
 	}
 
 	l.clock += 30 * second
-	index := enter(fsm.TombstoneItem(engine.Selector{Name: "bus", Key: map[string]string{"bus": "b2"}}, "n1"))
+	index := enter(fsm.ForgetJobItem(history.Forgotten{Stream: "bus", Key: map[string]string{"bus": "b2"}}, job.Job{Owner: "n1"}, 0))
 	batches, _, err := m.Outbox().Read(index-1, 1<<20, 0)
 	if err != nil {
 		t.Fatal(err)

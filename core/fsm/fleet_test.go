@@ -10,6 +10,7 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/edge/wire"
+	"signalbox/internal/condition"
 )
 
 func (w *network) signOff(l *link, how wire.Stop) {
@@ -167,8 +168,8 @@ func TestAHintIsANoticeAndNoProblem(t *testing.T) {
 		report.AddHint("set it; or do not")
 		w.entry(fsm.ReportItem("b0", [16]byte{}, report))
 		w.expectAgent("live: " + problem + ".")
-		if s := w.twin.Status(); fmt.Sprint(s.HintNotices()) != "[agent b0: set it; or do not]" {
-			t.Errorf("%q", s.HintNotices())
+		if s := w.twin.Status(); fmt.Sprint(notices(&s, condition.AgentHint)) != "[agent b0: set it; or do not]" {
+			t.Errorf("%q", notices(&s, condition.AgentHint))
 		}
 	}
 }

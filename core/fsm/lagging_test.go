@@ -2,11 +2,14 @@ package fsm_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"signalbox/core/fsm"
 	"signalbox/engine"
+	"signalbox/internal/condition"
 )
 
 // doorDelay is how many seconds the watermark of the stream door trails the clock.
@@ -86,8 +89,8 @@ func TestAFrozenClockStaysLeftOutWhenTheFleetGoesOffline(t *testing.T) {
 	w.links[1].down = true
 	w.readFrozen(w.links[0], 1, 200)
 	status := w.twin.Status()
-	if w.doorDelay() > 32 || !strings.HasPrefix(fmt.Sprint(status.DelayNotices()), "[agent b0 lags on stream door") {
-		t.Errorf("%d s behind; %q", w.doorDelay(), status.DelayNotices())
+	if w.doorDelay() > 32 || !strings.HasPrefix(fmt.Sprint(notices(&status, condition.AgentBehind)), "[agent b0 lags on stream door") {
+		t.Errorf("%d s behind; %q", w.doorDelay(), notices(&status, condition.AgentBehind))
 	}
 }
 
@@ -152,4 +155,10 @@ func TestRejectedReadingsAreAReason(t *testing.T) {
 	w.expectAgent("live: the core rejects readings (see $rejected): the agent b0 may not send")
 	w.read(w.links[0], 1)
 	w.expectAgent("live: .")
+}
+
+// notices returns the messages of the conditions with a code.
+func notices(s *fsm.Status, code condition.Code) []string {
+	list := slices.DeleteFunc(s.Conditions(), func(c condition.Condition) bool { return c.Code != code })
+	return condition.Messages(condition.Fold(list, condition.MaxAlerts, time.Time{}))
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"signalbox/engine"
+	"signalbox/internal/condition"
 )
 
 const summaryRules = `groups:
@@ -42,8 +43,8 @@ func TestRowsOfAnAgentsWindowsAreCurrent(t *testing.T) {
 		for w.clock < start+window {
 			l.slow = w.clock - start
 			w.pass(1)
-			if status := w.m.Status(); status.DelayNotices() != nil {
-				t.Fatal(status.DelayNotices())
+			if status := w.m.Status(); notices(&status, condition.AgentBehind) != nil {
+				t.Fatal(notices(&status, condition.AgentBehind))
 			}
 		}
 		l.slow = 0

@@ -15,11 +15,6 @@ import (
 	"signalbox/sinks"
 )
 
-// TombstoneItem forgets a device of a stream, and begins the job that completes it (feature level 3).
-func TombstoneItem(device engine.Selector, owner string) Item {
-	return ForgetJobItem(history.Forgotten{Stream: device.Name, Key: device.Key}, job.Job{Owner: owner}, 0)
-}
-
 // ForgetJobItem deletes readings, and begins a job that was planned on a version of the declarations.
 func ForgetJobItem(readings history.Forgotten, j job.Job, base uint64) Item {
 	return record(ItemTombstone, &tombstoneItem{readings, j, base})

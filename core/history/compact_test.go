@@ -64,7 +64,7 @@ func TestCompactionSurvivesAKill(t *testing.T) {
 			}
 		})
 		same(t, fmt.Sprint("killed at byte ", end), entries(t, f.View(), Ask{}), want)
-		must(t, f.Sweep())
+		must(t, f.Sweep(t.Context()))
 		f.compact(3000)
 		same(t, fmt.Sprint("resumed at byte ", end), entries(t, f.View(), Ask{}), want)
 		if got := f.View().Spans()[0].Readings; got != spans[0].Readings || len(f.segments) != 1 {
@@ -97,7 +97,7 @@ func TestColumnarBlocksInRepairAndBackup(t *testing.T) {
 		}
 		a.Scrub(0, maxBlock)
 		a.repair(peer)
-		must(t, a.Sweep())
+		must(t, a.Sweep(t.Context()))
 	}
 	same(t, "repaired", entries(t, a.View(), Ask{}), want)
 	middle := a.View().at(1).head.first

@@ -173,7 +173,7 @@ func TestDamageIsNeverSilentAndIsRepaired(t *testing.T) {
 		if !reported || incomplete() {
 			t.Fatalf("step %d: history_incomplete is %t before the repair, and %t after it", step, reported, incomplete())
 		}
-		must(t, a.Sweep())
+		must(t, a.Sweep(t.Context()))
 		same(t, fmt.Sprint("step ", step), entries(t, a.View(), Ask{}), want)
 	}
 	a.restart(l.index, nil)
@@ -349,7 +349,7 @@ func TestForgottenReadingsStayAwayAndOthersKeepTheirPositions(t *testing.T) {
 		must(t, os.Truncate(a.path(forgottenFile), 0))
 	})
 	must(t, a.Forget(f))
-	must(t, a.Sweep())
+	must(t, a.Sweep(t.Context()))
 	same(t, "after the sweep", onDisk(a), want)
 	a.restart(l.index, func(files []string) {
 		for _, file := range files {
@@ -359,7 +359,7 @@ func TestForgottenReadingsStayAwayAndOthersKeepTheirPositions(t *testing.T) {
 		}
 	})
 	must(t, a.closeFiles()) // a sweep that is complete reads nothing
-	must(t, a.Sweep())
+	must(t, a.Sweep(t.Context()))
 }
 
 func TestVerifyFindsDamageAndHoles(t *testing.T) {

@@ -38,7 +38,7 @@ func TestFilesAreSyncedBeforeTheyCount(t *testing.T) {
 		durable("compaction")
 	}
 	must(t, a.Forget(Forgotten{Stream: "bus", Key: map[string]string{"bus_id": "bus-7"}, UpTo: l.index}))
-	must(t, a.Sweep())
+	must(t, a.Sweep(t.Context()))
 	durable("a sweep")
 	b.Restored(l.index)
 	b.repair(a)
@@ -76,7 +76,7 @@ func TestSweepGivesTheSameInBothFormats(t *testing.T) {
 	}
 	want := positions(t, rows.View(), nil)
 	for _, n := range []*node{rows, columns} {
-		must(t, n.Sweep())
+		must(t, n.Sweep(t.Context()))
 		n.restart(l.index, nil)
 		v := n.View()
 		v.forgotten = nil

@@ -476,7 +476,7 @@ func TestForget(t *testing.T) {
 	if after == 0 {
 		t.Error("what comes later is forgotten, too")
 	}
-	if err := s.Sweep(); err != nil {
+	if err := s.Sweep(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	s.forgotten = nil // as if nobody knew: they have to be gone from the disk

@@ -177,7 +177,7 @@ func TestCompactionAndPushdownChangeNoAnswer(t *testing.T) {
 			f.compare("forgotten")
 			replay = positions(t, f.View(), nil)
 			f.compact(25_000, keys...)
-			must(t, f.Sweep())
+			must(t, f.Sweep(t.Context()))
 			f.restart(f.index, nil)
 			f.forgotten = nil // they are gone from the disk
 			f.compare("swept")

@@ -33,12 +33,9 @@ func fingerprint(list []Forgotten, seg *segment) (sum uint64) {
 	return sum
 }
 
-// Sweep is SweepContext without a way to stop it.
-func (s *Store) Sweep() error { return s.SweepContext(context.Background()) }
-
-// SweepContext rewrites the files that have forgotten readings or damaged blocks. The manifest records its progress. It
+// Sweep rewrites the files that have forgotten readings or damaged blocks. The manifest records its progress. It
 // may run concurrently with all other methods.
-func (s *Store) SweepContext(ctx context.Context) error {
+func (s *Store) Sweep(ctx context.Context) error {
 	s.rewriting.Lock()
 	defer s.rewriting.Unlock()
 

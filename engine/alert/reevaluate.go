@@ -222,11 +222,6 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 	return s.takeTransitions(), name
 }
 
-// NoData is Deleted for rows that have not expired.
-func (s *Set) NoData(rule int, rows *column.Batch, at int64) []Transition {
-	return s.Deleted(rule, rows, at, unset)
-}
-
 // Deleted handles rows that were deleted from the rule's table, so that nothing is known about their keys any more. A
 // firing alert changes to no-data. A pending alert ends, unless its row has merely expired, which means that its last
 // reading is older than expiredBefore.

@@ -30,11 +30,6 @@ func (d Postgres) ParseSelect(text string) (*Query, error) {
 	return parseAll(text, d.withEmptyState(), (*parser).loneQuery)
 }
 
-// ParseExpr parses one expression. The error is an *Error.
-func (d Postgres) ParseExpr(text string) (Expr, error) {
-	return parseAll(text, d.withEmptyState(), (*parser).expr)
-}
-
 // withEmptyState returns a copy of the dialect with empty state, for parsing one text.
 func (d Postgres) withEmptyState() *Postgres {
 	d.names = map[Expr]string{}

@@ -11,7 +11,7 @@ import (
 	"signalbox/internal/lists"
 )
 
-// GraftsPartitions reports whether Graft and GraftPartitionsFrom together replace all state that later results depend
+// GraftsPartitions reports whether Graft and GraftPartitions together replace all state that later results depend
 // on.
 func (p *Pipeline) GraftsPartitions() bool {
 	return p.rerun == nil && !slices.ContainsFunc(p.ops, func(op operator) bool {
@@ -27,10 +27,10 @@ func (p *Pipeline) GraftsPartitions() bool {
 // those rows.
 type PartitionTest func(over *plan.Analytic, keys *column.Batch) func(row int) bool
 
-// GraftPartitionsFrom replaces some partitions of each OVER, with their waiting rows, by those of source. source runs
+// GraftPartitions replaces some partitions of each OVER, with their waiting rows, by those of source. source runs
 // the same query, and has seen the readings from the event time from on. Without state_ttl, partitions that have been
 // silent since then are kept. It emits nothing: the caller corrects the rows that were already emitted.
-func (p *Pipeline) GraftPartitionsFrom(source *Pipeline, from int64, replaced PartitionTest) {
+func (p *Pipeline) GraftPartitions(source *Pipeline, from int64, replaced PartitionTest) {
 	theirs := source.overOps()
 	for i, o := range p.overOps() {
 		o.graft(theirs[i], from, replaced)
@@ -81,7 +81,7 @@ func (o *overOp) partsOf(keys *column.Batch) []overPart {
 	return parts
 }
 
-// graft replaces the selected partitions of o by those of src; see GraftPartitionsFrom.
+// graft replaces the selected partitions of o by those of src; see GraftPartitions.
 func (o *overOp) graft(src *overOp, from int64, selected PartitionTest) {
 	replaced := func(over *plan.Analytic, keys *column.Batch) func(int) bool {
 		isSelected := selected(over, keys)

@@ -44,13 +44,6 @@ func (f *File) Commit() error {
 	return Sync(filepath.Dir(f.path))
 }
 
-// CommitAs is Commit for a file whose name is known only at the end. path must be in the directory that was given to
-// Create.
-func (f *File) CommitAs(path string) error {
-	f.path = path
-	return f.Commit()
-}
-
 // Close removes a file that was not committed. After Commit it does nothing.
 func (f *File) Close() error {
 	if err := f.File.Close(); errors.Is(err, os.ErrClosed) {

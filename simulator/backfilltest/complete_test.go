@@ -70,7 +70,8 @@ func TestCompletedLiveReadingsKeepAllElse(t *testing.T) {
 			_, err := store.Compact(t.Context(), history.Compaction{Keys: func(string) []string { return nil }})
 			return err
 		}
-		for _, rewrite := range [][]func() error{{store.Sweep, compact}, {compact, store.Sweep}}[seed] {
+		sweep := func() error { return store.Sweep(t.Context()) }
+		for _, rewrite := range [][]func() error{{sweep, compact}, {compact, sweep}}[seed] {
 			for _, q := range []string{"(SELECT * EXCEPT (km) FROM bus)", "(SELECT count(*) FROM bus)",
 				"(SELECT time, bus FROM copied)", "(SELECT t, n FROM windows)"} {
 				sameRows(t, q, s.rows(q), ref.rows(q))

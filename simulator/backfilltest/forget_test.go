@@ -68,7 +68,7 @@ func TestForgetByKey(t *testing.T) {
 	for seed := range uint64(3) {
 		s, ref := newSite(t, seed, perDevice).run(130), withoutB3(t, seed, perDevice, 130)
 		s.History = nil
-		done, err := s.Forget(t.Context(), "bus", b3)
+		done, err := s.Forget(t.Context(), forgetting("bus", b3))
 		if err != nil || len(done.Kept)+len(done.Recomputed) > 0 || done.Rows["total"] != 1 {
 			t.Fatalf("seed %d: %+v, %v", seed, done, err)
 		}
@@ -84,7 +84,7 @@ func TestInterruptedForgetIsFinishedByAnotherNode(t *testing.T) {
 	ref := withoutB3(t, 1, questions, 130)
 	for items, finished := 1, false; !finished; items += 2 {
 		s := newSite(t, 1, questions).run(130)
-		done, err := s.newCatalog("n0", s.submitter(items)).Forget(t.Context(), "bus", b3)
+		done, err := s.newCatalog("n0", s.submitter(items)).Forget(t.Context(), forgetting("bus", b3))
 		if finished = err == nil; !slices.Equal(done.Recomputed, []string{"per_route", "sliding", "busiest"}) {
 			t.Fatalf("%+v, %v", done, err)
 		}
@@ -102,7 +102,7 @@ func TestForgetRetractsAnEmptiedGroupFromAnEndpoint(t *testing.T) {
 	s.reading("b3", 30, 1)
 
 	before, _ := s.nodes[0].Chain()
-	_, err := s.Forget(t.Context(), "bus", b3)
+	_, err := s.Forget(t.Context(), forgetting("bus", b3))
 	s.must(err)
 	batches, _, err := s.nodes[0].Outbox().Read(before, 1<<30, 0)
 	s.must(err)
@@ -124,7 +124,7 @@ func TestForgetWithoutResultsDBRetractsNoRemainingGroup(t *testing.T) {
 
 	before, _ := s.nodes[0].Chain()
 	s.Sinks = nil
-	_, err := s.Forget(t.Context(), "bus", b3)
+	_, err := s.Forget(t.Context(), forgetting("bus", b3))
 	s.must(err)
 	batches, _, err := s.nodes[0].Outbox().Read(before, 1<<30, 0)
 	s.must(err)
@@ -142,7 +142,7 @@ func TestForgetLeavesWhatHistoryCannotRecompute(t *testing.T) {
 	s.edit(fmt.Sprintf(tables, newFilter), siteTime(40)) // history says nothing about what they have from before
 	older, newer := "x WHERE t < TIMESTAMP '"+siteTime(40)+"'", "x WHERE t >= TIMESTAMP '"+siteTime(40)+"'"
 	totals, windows := s.rows("ever"), s.rows(older)
-	done, err := s.Forget(t.Context(), "bus", b3)
+	done, err := s.Forget(t.Context(), forgetting("bus", b3))
 	if want := []catalog.Kept{{Table: "ever"}, {Table: "x", Before: siteTime(40)}}; err != nil || !slices.Equal(done.Kept, want) {
 		t.Fatalf("%+v, %v", done, err)
 	}
@@ -157,14 +157,14 @@ func TestForgetCountsAndDeletesAlerts(t *testing.T) {
   {alert: Silent, from: bus, absent_for: 1s, by: [bus]}]}]`
 	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}}))
 	readings, entries := len(s.run(100).rows("x WHERE bus = 'b3'")), len(s.log)
-	planned, err := s.PlanForget(t.Context(), "bus", b3)
+	planned, err := s.Forget(t.Context(), catalog.ForgetRequest{Stream: "bus", Key: b3, DryRun: true})
 	if err != nil || planned.Readings != readings || planned.Rows["x"] != readings || planned.Alerts != 2 {
 		t.Errorf("%+v, %v; want %d readings", planned, err, readings)
 	}
-	if none, err := s.Forget(t.Context(), "bus", map[string]string{"bus": "b"}); err != nil || none.Found || len(s.log) != entries {
+	if none, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b"})); err != nil || none.Found || len(s.log) != entries {
 		t.Errorf("a key that matches nothing: %+v, %v, and %d log entries", none, err, len(s.log)-entries)
 	}
-	if _, err := s.Forget(t.Context(), "bus", b3); err != nil {
+	if _, err := s.Forget(t.Context(), forgetting("bus", b3)); err != nil {
 		t.Fatal(err)
 	}
 	db, err := sql.Open("sqlite", s.path)
@@ -183,7 +183,7 @@ func TestForgetCountsAndDeletesAlerts(t *testing.T) {
 			t.Errorf("alerts after forgetting b3: %s", text)
 		}
 	}
-	if again, err := s.PlanForget(t.Context(), "bus", b3); err != nil || again.Found {
+	if again, err := s.Forget(t.Context(), catalog.ForgetRequest{Stream: "bus", Key: b3, DryRun: true}); err != nil || again.Found {
 		t.Errorf("afterwards: %+v, %v", again, err)
 	}
 }
@@ -194,7 +194,7 @@ func TestForgetDuringABackfill(t *testing.T) {
 	racing := s.newCatalog("n1", submitFunc(func(it fsm.Item) (fsm.Result, error) {
 		if it.Kind == fsm.ItemChange && !forgotten {
 			forgotten = true
-			if _, err := s.Forget(t.Context(), "bus", b3); err != nil {
+			if _, err := s.Forget(t.Context(), forgetting("bus", b3)); err != nil {
 				return fsm.Result{}, err
 			}
 		}
@@ -210,7 +210,7 @@ func TestForgetDuringABackfill(t *testing.T) {
 func TestBackfillAndForgetAtLevel2(t *testing.T) {
 	s := newSiteAt(t, 2, 5, "").run(100)
 	s.edit(tableOf(perBus, ""), "")
-	if _, err := s.run(20).Forget(t.Context(), "bus", b3); err != nil {
+	if _, err := s.run(20).Forget(t.Context(), forgetting("bus", b3)); err != nil {
 		t.Fatal(err)
 	}
 	s.run(20).equals(withoutB3(t, 5, tableOf(perBus, ""), 120).run(20))
@@ -221,4 +221,9 @@ func TestBackfillAndForgetAtLevel2(t *testing.T) {
 	if _, err := s.Apply(t.Context(), edit); err == nil || !strings.Contains(err.Error(), "feature level 3") {
 		t.Errorf("an edit with partial history: %v", err)
 	}
+}
+
+// forgetting returns the request to forget all data of a device.
+func forgetting(stream string, key map[string]string) catalog.ForgetRequest {
+	return catalog.ForgetRequest{Stream: stream, Key: key}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
@@ -52,7 +53,7 @@ func names(labels []alert.Label, bus string) bool {
 
 func (s *site) forgetB3() {
 	s.t.Helper()
-	_, err := s.Forget(s.t.Context(), "bus", b3)
+	_, err := s.Forget(s.t.Context(), forgetting("bus", b3))
 	s.must(err)
 }
 
@@ -120,7 +121,7 @@ func TestForgetFindsTheAlertsOfFormerRules(t *testing.T) {
 	if got := strings.Join(s.rulesThatName("b3"), " "); got != "Dropped Edited Old Renamed Reused" {
 		t.Fatalf("before: %s", got)
 	}
-	if planned, err := s.PlanForget(t.Context(), "bus", b3); err != nil || planned.Alerts < 3 {
+	if planned, err := s.Forget(t.Context(), catalog.ForgetRequest{Stream: "bus", Key: b3, DryRun: true}); err != nil || planned.Alerts < 3 {
 		t.Errorf("the plan counts %d alerts: %v", planned.Alerts, err)
 	}
 	s.forgetB3()

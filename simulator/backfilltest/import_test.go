@@ -45,7 +45,7 @@ func TestImportedReadingsCountAsIfTheyHadArrived(t *testing.T) {
 	s.run(60).hasTablesOf(ref.run(60)) // also the windows that were open
 	for _, x := range []*site{s, ref} {
 		x.edit(strings.ReplaceAll(sensitive, "windows", "added"), "")
-		if _, err := x.Forget(t.Context(), "bus", map[string]string{"bus": "b1"}); err != nil {
+		if _, err := x.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b1"})); err != nil {
 			t.Fatal(err)
 		}
 	}

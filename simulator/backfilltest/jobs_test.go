@@ -65,7 +65,7 @@ func TestCancel(t *testing.T) {
 		t.Errorf("the canceled apply: %v", err)
 	}
 	s.equals(newSite(t, 1, tableOf(perBus, "")).run(80))
-	_, _ = s.newCatalog("n0", s.submitter(1)).Forget(t.Context(), "bus", b3)
+	_, _ = s.newCatalog("n0", s.submitter(1)).Forget(t.Context(), forgetting("bus", b3))
 	if _, err := s.CancelJob(t.Context(), s.Jobs()[0].ID); errcode.Of(err) != errcode.Conflict {
 		t.Errorf("canceling a forget: %v", err)
 	}
@@ -80,7 +80,7 @@ func TestFromNowEndsTheBackfillOfItsTable(t *testing.T) {
 
 func TestATombstoneIsErasedOnce(t *testing.T) {
 	s, flushes := newSite(t, 1, tableOf(perBus, "")).run(40), 0
-	_, err := s.Forget(t.Context(), "bus", b3)
+	_, err := s.Forget(t.Context(), forgetting("bus", b3))
 	s.must(err)
 	restarted := s.newCatalog("n0", s.submitter(-1))
 	restarted.Stored = func(context.Context, uint64) error {
@@ -111,7 +111,7 @@ func TestDeliveredFollowsTheSlowestSink(t *testing.T) {
 // A node that returns by a snapshot has not seen the entries that deleted readings or changed retention.
 func TestASnapshotTellsHistoryWhatToDelete(t *testing.T) {
 	s, away := newSite(t, 1, "").run(60), newSite(t, 1, "").run(60).nodes[0]
-	_, err := s.Forget(t.Context(), "bus", b3)
+	_, err := s.Forget(t.Context(), forgetting("bus", b3))
 	s.must(err)
 	s.forgetRange(nil, 10, 20)
 	s.edit(strings.Replace(base, "key 'bus'", "key 'bus', retention '1 hour'", 1), "")
@@ -144,7 +144,7 @@ func TestJobsAtLevel3(t *testing.T) {
 		s.run(100).edit(sensitive, "")
 		s.load(trip("b9", "r1", 30, 90))
 		s.refresh("windows", 0, 50)
-		_, err := s.Forget(t.Context(), "bus", b3)
+		_, err := s.Forget(t.Context(), forgetting("bus", b3))
 		s.must(err)
 	}
 	commands(ref)

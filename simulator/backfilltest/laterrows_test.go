@@ -123,7 +123,7 @@ func TestCurrentRowsHoldForTheirRangeInLaterJobs(t *testing.T) {
 		s.refreshChangesNothing(siteTime(40))
 
 		// This job replays the tables together with their twins.
-		_, err := s.Forget(t.Context(), "bus", map[string]string{"bus": "b0"})
+		_, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b0"}))
 		s.must(err)
 		for _, table := range []string{"paid", "paid_twin"} {
 			sameRows(t, table+" after forget", s.rows(table), slices.DeleteFunc(want[table], func(row string) bool {

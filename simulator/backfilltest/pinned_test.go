@@ -44,7 +44,7 @@ func recordJobs(t *testing.T, level int) []byte {
 	s := newSiteAt(t, level, 1, "").run(80)
 	s.Catalog = s.newCatalog("n0", s.timeline)
 	s.edit(tableOf(perBus, "")+total, "")
-	_, err := s.Forget(t.Context(), "bus", b3)
+	_, err := s.Forget(t.Context(), forgetting("bus", b3))
 	if err == nil && level > 2 {
 		_, err = s.Refresh(t.Context(), catalog.RefreshRequest{Table: "x"})
 	}

@@ -56,7 +56,7 @@ func (s *site) load(rows *column.Batch) catalog.ImportAnswer {
 
 func (s *site) forgetRange(key map[string]string, from, to int) catalog.Forgotten {
 	s.t.Helper()
-	done, err := s.ForgetReadings(s.t.Context(),
+	done, err := s.Forget(s.t.Context(),
 		catalog.ForgetRequest{Stream: "bus", Key: key, From: siteTime(from), To: siteTime(to)})
 	s.must(err)
 	return done
@@ -130,7 +130,7 @@ func TestForgetSendsOnlyChangedRows(t *testing.T) {
 	s := newSite(t, 1, revisable("x", "1 day", perRoute)+total).inBlocks(2)
 	s.send("depot0", trip("b9", "r1", 5, 25))
 	_, rows := s.inBlocks(20).work(func() {
-		done, err := s.Forget(t.Context(), "bus", map[string]string{"bus": "b9"})
+		done, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b9"}))
 		if err != nil || !slices.Equal(done.Estimate.Everything, []string{"ever"}) {
 			t.Errorf("%+v, %v", done, err)
 		}
@@ -173,7 +173,7 @@ func TestRangedJobsAgreeWithTheQuery(t *testing.T) {
 			case 0:
 				s.forgetRange([]map[string]string{nil, {"bus": bus}}[rng.IntN(2)], from, to)
 			case 1:
-				_, err := s.Forget(t.Context(), "bus", map[string]string{"bus": bus})
+				_, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": bus}))
 				s.must(err)
 			default:
 				s.load(trip(bus, fmt.Sprint("r", rng.IntN(4)), from, to))
@@ -202,7 +202,7 @@ func TestRangedForgetUndoesAnImport(t *testing.T) {
 	t.Parallel()
 	s, ref := newSite(t, 1, perDevice).inBlocks(6), newSite(t, 1, perDevice).inBlocks(6)
 	s.load(trip("b3", "r7", -60, 110))
-	plan, err := s.ForgetReadings(t.Context(), catalog.ForgetRequest{Stream: "bus", To: siteTime(30), DryRun: true})
+	plan, err := s.Forget(t.Context(), catalog.ForgetRequest{Stream: "bus", To: siteTime(30), DryRun: true})
 	if live := len(ref.rows("bus WHERE time < TIMESTAMP '" + siteTime(30) + "'")); plan.Imported != 90 ||
 		plan.Readings != 90+live {
 		t.Errorf("%+v, %v; want 90 imported and %d live readings", plan, err, live)
@@ -210,7 +210,7 @@ func TestRangedForgetUndoesAnImport(t *testing.T) {
 	if done := s.forgetRange(map[string]string{"route": "r7"}, -60, 110); len(done.Kept)+len(s.nodes[0].Tombstones()) > 0 {
 		t.Errorf("%+v", done)
 	}
-	s.must(s.nodes[0].history.Sweep())
+	s.must(s.nodes[0].history.Sweep(t.Context()))
 	sameRows(t, "readings", s.rows("bus"), ref.rows("bus"))
 	s.run(60).equals(ref.run(60))
 }
@@ -225,7 +225,7 @@ func TestForgetAndImportKeepTheRowsOfAnEarlierQuery(t *testing.T) {
 	s.restart(s.nodes[0])
 	old := " WHERE t < TIMESTAMP '" + siteTime(60) + "'"
 	x, y := s.run(120).rows("x"+old), s.rows("y"+old)
-	done, err := s.Forget(t.Context(), "bus", b3)
+	done, err := s.Forget(t.Context(), forgetting("bus", b3))
 	if err != nil || !slices.Equal(done.Edited, []string{"x", "y"}) {
 		t.Errorf("%+v, %v", done, err)
 	}
@@ -332,13 +332,13 @@ func TestForgetParsesItsKeyAndNamesWhatStays(t *testing.T) {
 	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: "DROP STREAMING TABLE x;" +
 		strings.Replace(base, "passengers BIGINT", "passengers DOUBLE", 1)}}}}))
 	readings := len(s.rows("bus WHERE passengers = 7"))
-	done, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": "07"})
+	done, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"passengers": "07"}))
 	if err != nil || readings == 0 || done.Readings != readings ||
 		!strings.Contains(fmt.Sprint(done.Remains), "results.db, table x") {
 		t.Errorf("%+v, %v; want %d readings", done, err, readings)
 	}
 	s.holds("(SELECT count(*) FROM bus WHERE passengers = 7) = 0")
-	if _, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": "seven"}); err == nil {
+	if _, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"passengers": "seven"})); err == nil {
 		t.Error("a key that is no number was accepted")
 	}
 }

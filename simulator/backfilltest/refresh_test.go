@@ -104,7 +104,7 @@ CREATE STREAMING TABLE ended AS SELECT window.start AS t, sum(n) AS n
 			return err
 		},
 		"forget": func(s *site) error {
-			_, err := s.Forget(t.Context(), "bus", map[string]string{"bus": "b1"})
+			_, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b1"}))
 			return err
 		},
 	} {

@@ -11,6 +11,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/internal/condition"
 )
 
 var repairing = strings.Replace(base, "key 'bus'", "key 'bus', late_data 'repair'", 1)
@@ -120,7 +121,7 @@ CREATE STREAMING TABLE total AS SELECT sum(p) AS p FROM STREAM x;` + revisable("
 	ref.edit(later, "")
 	sameRows(t, "a table created later", s.rows("later"), ref.rows("later"))
 	for _, x := range []*fleet{s, ref} {
-		_, err := x.Forget(t.Context(), "bus", map[string]string{"bus": "b0"})
+		_, err := x.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b0"}))
 		x.must(err)
 	}
 	s.equals(ref.site) // forget does not undo the repair
@@ -143,8 +144,8 @@ func TestANodeThatCannotRepairSaysSo(t *testing.T) {
 	s.send("depot0", trip("slow", "r", 10, 20))
 	without := s.newCatalog("n0", s.submitter(-1))
 	without.Sinks = nil
-	if got := fmt.Sprint(without.RepairNotices()); !strings.Contains(got, "from x,") || s.RepairNotices() != nil {
-		t.Errorf("without results.db: %s; with it: %v", got, s.RepairNotices())
+	if got := fmt.Sprint(condition.Messages(without.RepairConditions())); !strings.Contains(got, "from x,") || condition.Messages(s.RepairConditions()) != nil {
+		t.Errorf("without results.db: %s; with it: %v", got, condition.Messages(s.RepairConditions()))
 	}
 }
 

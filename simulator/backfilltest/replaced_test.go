@@ -187,7 +187,7 @@ func TestARefreshReleasesTheEndedWindowsOfItsRange(t *testing.T) {
 func TestForgetRemovesTheValuesOfEndedWindows(t *testing.T) {
 	s := billedSite(t, engine.Level, bills(plainSum))
 	s.edit(bills(doubleSum), "")
-	if _, err := s.Forget(t.Context(), "bus", map[string]string{"bus": "b0"}); err != nil {
+	if _, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b0"})); err != nil {
 		t.Fatal(err)
 	}
 

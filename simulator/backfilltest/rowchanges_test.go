@@ -268,7 +268,7 @@ func TestEditsDuringABackfillLeaveItsRowsAlone(t *testing.T) {
 
 func TestForgetNamesWhatTablesThatChangeByRowsKeep(t *testing.T) {
 	for table, remedy := range map[string]string{editableFares: "rows delete", polledFares: "in the source erp"} {
-		plan, err := newSite(t, 1, table).run(5).PlanForget(t.Context(), "bus", map[string]string{"bus": "b1"})
+		plan, err := newSite(t, 1, table).run(5).Forget(t.Context(), catalog.ForgetRequest{Stream: "bus", Key: map[string]string{"bus": "b1"}, DryRun: true})
 		for _, want := range []string{remedy, "fares$changes", "history of fares"} {
 			if err != nil || !strings.Contains(fmt.Sprint(plan.Remains), want) {
 				t.Errorf("%v, %v; want %q", plan.Remains, err, want)

@@ -19,7 +19,7 @@ func TestForgetKeepsRowsThatWereBackfilledWithNewStaticRows(t *testing.T) {
 		s.must(err)
 		want := s.rows("x")
 		s.restart(s.nodes[0])
-		done, err := s.Forget(t.Context(), "bus", b3)
+		done, err := s.Forget(t.Context(), forgetting("bus", b3))
 		if err != nil || !slices.Equal(done.Edited, edited) {
 			t.Errorf("%s: %+v, %v", static, done, err)
 		}

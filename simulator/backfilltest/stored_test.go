@@ -107,7 +107,7 @@ func TestForgetLeavesLateRowsOutOfAReader(t *testing.T) {
 	s.edit(base, "")
 	s.drive(80).send("depot0", trip("slow", "r", 10, 30))
 	for _, x := range []*fleet{s, ref.drive(80)} {
-		_, err := x.Forget(t.Context(), "bus", map[string]string{"bus": "b0"})
+		_, err := x.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b0"}))
 		x.must(err)
 	}
 	sameRows(t, "y", s.rows("y"), ref.rows("y"))

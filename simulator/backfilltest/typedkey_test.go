@@ -30,7 +30,7 @@ func TestForgetFindsAKeyFromBeforeATypeChange(t *testing.T) {
 		s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}}))
 		s.send("depot0", trip("b9", "r1", 0, 1))
 		s.run(20).edit(declared(c.is, "string(time)"), "") // another time type sets the table aside
-		done, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": c.key})
+		done, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"passengers": c.key}))
 		s.must(err)
 		db, err := sql.Open("sqlite", s.path)
 		s.must(err)
@@ -51,7 +51,7 @@ func TestForgetFindsAConvertedKey(t *testing.T) {
 	s.run(20).edit(strings.Replace(base, "passengers BIGINT", "passengers DOUBLE", 1)+table, "now")
 	const stored = "(SELECT passengers FROM x$history WHERE bus = 'b9')"
 	sameRows(t, "converted", s.rows(stored), s.rows("(SELECT 1D AS passengers)"))
-	_, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": "1"})
+	_, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"passengers": "1"}))
 	s.must(err)
 	if left := s.rows(stored); len(left) > 0 {
 		t.Errorf("results.db still has %v", left)

@@ -79,7 +79,7 @@ func TestOnlyABackfillGivesATableNewIDs(t *testing.T) {
 		if _, err := s.Refresh(t.Context(), catalog.RefreshRequest{Table: "x"}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.Forget(t.Context(), "bus", map[string]string{"bus": "b1"}); err != nil {
+		if _, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b1"})); err != nil {
 			t.Fatal(err)
 		}
 		s.run(10).hasRowsPerReading("before the "+name, 1)

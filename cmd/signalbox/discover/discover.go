@@ -45,9 +45,6 @@ type Listener = infer.Listener
 // Card is what the user confirms about one stream.
 type Card = infer.Card
 
-// Decision is one choice, with its reason.
-type Decision = infer.Decision
-
 // Alternative is another choice, and the overrides that make it.
 type Alternative = infer.Alternative
 

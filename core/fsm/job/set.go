@@ -185,7 +185,7 @@ func (s *Set) CommitRows(e Entry, c Job, branch *engine.Engine) {
 		if branch != nil && !t.Graft.Empty() {
 			e.Engine.Graft(branch, t.Table, t.Graft, j.Groups)
 			if t.Spared != nil {
-				e.Engine.GraftPartitionsFrom(branch, j.Read.Start(), t.Table, j.Groups, t.Spared)
+				e.Engine.GraftPartitions(branch, j.Read.Start(), t.Table, j.Groups, t.Spared)
 			}
 			j.Changed = true
 		}

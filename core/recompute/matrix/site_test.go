@@ -247,7 +247,8 @@ func (s *site) importWithheld() {
 
 func (s *site) forget(d device) {
 	for _, stream := range s.project.streams() {
-		done, err := s.catalog.Forget(s.t.Context(), stream.Name, map[string]string{stream.Entity[0]: d.String()})
+		done, err := s.catalog.Forget(s.t.Context(),
+			catalog.ForgetRequest{Stream: stream.Name, Key: map[string]string{stream.Entity[0]: d.String()}})
 		s.check(err)
 		for _, kept := range done.Kept {
 			if kept.Before == "" || kept.Before > "2024-07-30" { // the newcomer has no earlier reading

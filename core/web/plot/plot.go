@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"signalbox/core/web/series"
-	"signalbox/engine/column"
 )
 
 // Limits of a chart.
@@ -28,15 +27,4 @@ type Options struct {
 func (o Options) Size() (width, height int) {
 	clamp := func(v int) int { return min(max(v, minSize), maxSize) }
 	return clamp(cmp.Or(o.Width, defaultWidth)), clamp(cmp.Or(o.Height, defaultHeight))
-}
-
-// SVG draws the numeric columns as lines over the first TIMESTAMP, or as bars if there is none. String columns split
-// them into series. If there are too many, those with the highest values are drawn.
-func SVG(b *column.Batch, o Options) ([]byte, error) {
-	width, _ := o.Size()
-	c, err := series.Reduce(series.Options{Width: width}, func(use func(*column.Batch) error) error { return use(b) })
-	if err != nil {
-		return nil, err
-	}
-	return Draw(c, o)
 }

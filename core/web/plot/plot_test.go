@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/core/web/series"
 	"signalbox/engine/column"
 )
 
@@ -65,7 +66,7 @@ func TestCurves(t *testing.T) {
 	}
 	helsinki := time.FixedZone("", 2*3600)
 	for _, dark := range []bool{false, true} {
-		svg, err := SVG(b, Options{Dark: dark, Zone: helsinki})
+		svg, err := drawRows(b, Options{Dark: dark, Zone: helsinki})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +110,7 @@ func TestPoints(t *testing.T) {
 func TestOddRows(t *testing.T) {
 	b := rowsOf(field("time", column.Timestamp), field("v", column.Double))
 	for range 3 {
-		svg, err := SVG(b, Options{Width: 1, Height: 1 << 30})
+		svg, err := drawRows(b, Options{Width: 1, Height: 1 << 30})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -120,7 +121,7 @@ func TestOddRows(t *testing.T) {
 			b.AppendRow(column.I64(math.MaxInt64/2), column.F64(-1e300))
 		}
 	}
-	if _, err := SVG(rowsOf(field("v", column.Double)), Options{}); err == nil || !strings.Contains(err.Error(), "TIMESTAMP") {
+	if _, err := drawRows(rowsOf(field("v", column.Double)), Options{}); err == nil || !strings.Contains(err.Error(), "TIMESTAMP") {
 		t.Errorf("no time: %v", err)
 	}
 }
@@ -203,7 +204,7 @@ func TestPeakInManyRows(t *testing.T) {
 		b.AppendRow(column.I64(i*second), column.F64(-20))
 	}
 	b.Cols[1].F64[77_777] = -2
-	svg, err := SVG(b, Options{})
+	svg, err := drawRows(b, Options{})
 	if err != nil || !slices.Contains(words(t, svg), "-5") {
 		t.Errorf("%q, %v", words(t, svg), err)
 	}
@@ -213,7 +214,7 @@ func TestBars(t *testing.T) {
 	b := rowsOf(field("stop", column.String), field("load", column.Double))
 	for i, stop := range []string{"<script>", "Harbour"} {
 		b.AppendRow(column.Str(stop), column.F64(float64(40+i)))
-		svg, err := SVG(b, Options{})
+		svg, err := drawRows(b, Options{})
 		shown := words(t, svg)
 		if err != nil || !slices.Contains(shown, stop) || !slices.Contains(shown, "0") {
 			t.Errorf("%q, %v", shown, err)
@@ -227,9 +228,20 @@ func TestAYearOfDatesHasAStrokeForEachDay(t *testing.T) {
 	for day := range int64(365) {
 		b.AppendRow(column.I64(day), column.I64(100+day))
 	}
-	svg, err := SVG(b, Options{})
+	svg, err := drawRows(b, Options{})
 	strokes := strings.Count(string(svg), "stroke:rgb(31,111,196)")
 	if err != nil || strokes != 365 || !strings.Contains(string(svg), "1970-12-31") {
 		t.Errorf("%d strokes, %v", strokes, err)
 	}
+}
+
+// drawRows draws the numeric columns as lines over the first TIMESTAMP, or as bars if there is none. String columns split
+// them into series. If there are too many, those with the highest values are drawn.
+func drawRows(b *column.Batch, o Options) ([]byte, error) {
+	width, _ := o.Size()
+	c, err := series.Reduce(series.Options{Width: width}, func(use func(*column.Batch) error) error { return use(b) })
+	if err != nil {
+		return nil, err
+	}
+	return Draw(c, o)
 }
