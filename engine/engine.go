@@ -286,14 +286,14 @@ type Options struct {
 // The defaults of Options.
 const (
 	DefaultResultRows     = 100_000
-	DefaultRingRows       = 10_000
+	defaultRingRows       = 10_000
 	DefaultMaxStateBytes  = 1 << 30
 	DefaultMaxKeys        = 4 << 20
-	DefaultMaxClosedBytes = 256 << 20
-	DefaultMaxCost        = 512 << 20
+	defaultMaxClosedBytes = 256 << 20
+	defaultMaxCost        = 512 << 20
 	DefaultReviseEvery    = 10 * 1_000_000
-	DefaultFinalRows      = 10_000
-	DefaultWindowRows     = 1000
+	defaultFinalRows      = 10_000
+	defaultWindowRows     = 1000
 	DefaultMaxAlertAge    = 60 * 1_000_000
 )
 
@@ -303,18 +303,18 @@ const MaxResultBytes = results.MaxBytes
 
 // DefaultOptions returns the options that are right without tuning.
 func DefaultOptions() Options {
-	return Options{ResultRows: DefaultResultRows, RingRows: DefaultRingRows}.withDefaults()
+	return Options{ResultRows: DefaultResultRows, RingRows: defaultRingRows}.withDefaults()
 }
 
 func (o Options) withDefaults() Options {
 	o.Level = cmp.Or(o.Level, Level)
 	o.MaxStateBytes = cmp.Or(o.MaxStateBytes, DefaultMaxStateBytes)
 	o.MaxKeys = cmp.Or(o.MaxKeys, DefaultMaxKeys)
-	o.MaxClosedBytes = cmp.Or(o.MaxClosedBytes, DefaultMaxClosedBytes)
-	o.MaxCost = cmp.Or(o.MaxCost, DefaultMaxCost)
+	o.MaxClosedBytes = cmp.Or(o.MaxClosedBytes, defaultMaxClosedBytes)
+	o.MaxCost = cmp.Or(o.MaxCost, defaultMaxCost)
 	o.ReviseEvery = cmp.Or(o.ReviseEvery, DefaultReviseEvery)
-	o.FinalRows = cmp.Or(o.FinalRows, DefaultFinalRows)
-	o.WindowRows = cmp.Or(o.WindowRows, DefaultWindowRows)
+	o.FinalRows = cmp.Or(o.FinalRows, defaultFinalRows)
+	o.WindowRows = cmp.Or(o.WindowRows, defaultWindowRows)
 	o.MaxAlertAge = cmp.Or(o.MaxAlertAge, DefaultMaxAlertAge)
 	return o
 }

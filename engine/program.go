@@ -13,8 +13,8 @@ import (
 	"signalbox/internal/feature"
 )
 
-// MaxOnBoardBytes bounds an encoded Program: every agent downloads it and keeps it in memory.
-const MaxOnBoardBytes = 1 << 20
+// maxOnBoardBytes bounds an encoded Program: every agent downloads it and keeps it in memory.
+const maxOnBoardBytes = 1 << 20
 
 // Program is the on-board rules of a catalog, which run on the agents, together with everything that they read. It is a
 // copy that later changes of the engine do not affect.
@@ -134,9 +134,9 @@ func (p Program) Encode() ([]byte, error) {
 	}
 
 	b := codec.Appended(nil, out.saveOrLoad)
-	if len(b) > MaxOnBoardBytes {
+	if len(b) > maxOnBoardBytes {
 		return nil, errcode.Errorf(errcode.Invalid, "the on-board rules and their static tables have %d bytes, and at most "+
-			"%d are allowed (MaxOnBoardBytes); shrink %s, or remove on_board", len(b), MaxOnBoardBytes, largest)
+			"%d are allowed (MaxOnBoardBytes); shrink %s, or remove on_board", len(b), maxOnBoardBytes, largest)
 	}
 	return b, nil
 }

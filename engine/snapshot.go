@@ -29,16 +29,16 @@ import (
 const (
 	snapshotMagic = "SBXSNAP\n"
 	snapshotBlock = 256 << 10
-	// MaxSnapshotBytes bounds the body of a snapshot.
-	MaxSnapshotBytes = 64 << 30
-	// MaxOpenSnapshots bounds the snapshots and views that have not yet been written, released or garbage-collected.
-	MaxOpenSnapshots = 1024
+	// maxSnapshotBytes bounds the body of a snapshot.
+	maxSnapshotBytes = 64 << 30
+	// maxOpenSnapshots bounds the snapshots and views that have not yet been written, released or garbage-collected.
+	maxOpenSnapshots = 1024
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// ErrSnapshot is wrapped by the errors of Restore if the input is not a snapshot, is damaged, or is too new.
-var ErrSnapshot = errors.New("engine: unusable snapshot")
+// errSnapshot is wrapped by the errors of Restore if the input is not a snapshot, is damaged, or is too new.
+var errSnapshot = errors.New("engine: unusable snapshot")
 
 // Snapshot is the state of an Engine at one point in time. It is copy-on-write: until the snapshot is written, released
 // or garbage-collected, Apply saves whatever it is about to change.
@@ -105,7 +105,7 @@ func trackOpen[T any](e *Engine, by *T, held *heldState) {
 // checkOpenLimit returns an error if no further snapshot or view may be opened. The caller holds the lock.
 func (e *Engine) checkOpenLimit() error {
 	e.sweepOpen()
-	if len(e.open) >= MaxOpenSnapshots {
+	if len(e.open) >= maxOpenSnapshots {
 		return fmt.Errorf("engine: %d snapshots and views are open (MaxOpenSnapshots); write, release or drop some", len(e.open))
 	}
 	return nil
@@ -218,12 +218,12 @@ func (b *blockWriter) end() error {
 func Restore(r io.Reader, opt Options) (*Engine, error) {
 	level, body, err := readBody(r)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
+		return nil, fmt.Errorf("%w: %w", errSnapshot, err)
 	}
 	opt.Level = level
 	e := New(opt)
 	if err := e.decode(body); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
+		return nil, fmt.Errorf("%w: %w", errSnapshot, err)
 	}
 	return e, nil
 }
@@ -269,7 +269,7 @@ func readBlocks(r io.Reader, body *bytes.Buffer) error {
 		if n == 0 {
 			break
 		}
-		if n > snapshotBlock || int64(body.Len())+int64(n) > MaxSnapshotBytes {
+		if n > snapshotBlock || int64(body.Len())+int64(n) > maxSnapshotBytes {
 			return fmt.Errorf("a block of %d bytes after %d", n, body.Len())
 		}
 		if _, err := io.CopyN(body, r, int64(n)); err != nil {

@@ -239,7 +239,7 @@ func TestSnapshotLifecycle(t *testing.T) {
 		t.Fatal("a released snapshot was written")
 	}
 	var held []*Snapshot
-	for range MaxOpenSnapshots {
+	for range maxOpenSnapshots {
 		if s, err = e.Snapshot(); err != nil {
 			t.Fatal(err)
 		}

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// DefaultLogBytes is the default bound on the size of the log. hashicorp/raft counts only entries, and each may have
+// defaultLogBytes is the default bound on the size of the log. hashicorp/raft counts only entries, and each may have
 // MaxEntryBytes.
-const DefaultLogBytes = 1 << 30
+const defaultLogBytes = 1 << 30
 
 // fewestTrailing is how many entries are kept behind a snapshot whatever their size, so that a follower that is
 // slightly behind needs no snapshot.

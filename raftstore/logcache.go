@@ -8,7 +8,7 @@ import (
 
 // Bounds of the cache of recent log entries that followers are fed from.
 const (
-	CacheEntries = 4096
+	cacheEntries = 4096
 	CacheBytes   = 16 << 20
 )
 
@@ -17,19 +17,19 @@ const (
 type logCache struct {
 	wrappedLog
 	mu          sync.RWMutex
-	ring        []*raft.Log // entry i is at i % CacheEntries
+	ring        []*raft.Log // entry i is at i % cacheEntries
 	first, last uint64      // the cached range of indexes; first > last when it is empty
 	bytes       int
 }
 
 func newLogCache(s raft.LogStore) *logCache {
-	return &logCache{wrappedLog: wrappedLog{s}, ring: make([]*raft.Log, CacheEntries), first: 1}
+	return &logCache{wrappedLog: wrappedLog{s}, ring: make([]*raft.Log, cacheEntries), first: 1}
 }
 
 func (c *logCache) GetLog(i uint64, out *raft.Log) error {
 	c.mu.RLock()
 	if i >= c.first && i <= c.last {
-		*out = *c.ring[i%CacheEntries]
+		*out = *c.ring[i%cacheEntries]
 		c.mu.RUnlock()
 		return nil
 	}
@@ -58,12 +58,12 @@ func (c *logCache) add(l *raft.Log) {
 	}
 
 	c.last = l.Index
-	c.ring[l.Index%CacheEntries] = l
+	c.ring[l.Index%cacheEntries] = l
 	c.bytes += len(l.Data)
 
-	for c.first < c.last && (c.last-c.first >= CacheEntries-1 || c.bytes > CacheBytes) {
-		c.bytes -= len(c.ring[c.first%CacheEntries].Data)
-		c.ring[c.first%CacheEntries] = nil
+	for c.first < c.last && (c.last-c.first >= cacheEntries-1 || c.bytes > CacheBytes) {
+		c.bytes -= len(c.ring[c.first%cacheEntries].Data)
+		c.ring[c.first%cacheEntries] = nil
 		c.first++
 	}
 }

@@ -32,7 +32,7 @@ const (
 
 // Limits of the port. They are lower in a process with few file descriptors; see connectionLimits.
 const (
-	HandshakeTimeout = 5 * time.Second    // the first byte, TLS handshake and Hello must arrive within this time
+	handshakeTimeout = 5 * time.Second    // the first byte, TLS handshake and Hello must arrive within this time
 	MaxHandshakes    = 512                // connections that are not routed yet; a further one closes the oldest
 	MaxConnections   = 60_000             // client connections, agents included; a further one closes the idlest
 	acceptBacklog    = 64                 // connections that are routed but not yet accepted
@@ -63,7 +63,7 @@ type Mux struct {
 	maxOpen       int
 	maxHandshakes int
 
-	stall time.Duration // see StallTimeout
+	stall time.Duration // see stallTimeout
 	done  chan struct{}
 	once  sync.Once
 }
@@ -104,7 +104,7 @@ type TLS struct {
 // NewMux starts to route connections of l.
 func NewMux(l net.Listener, opts MuxOptions) *Mux {
 	m := &Mux{listener: l, open: map[*prefixConn]struct{}{}, opts: opts, self: opts.Self,
-		stall: StallTimeout, done: make(chan struct{})}
+		stall: stallTimeout, done: make(chan struct{})}
 	m.maxHandshakes, m.maxOpen = connectionLimits(descriptors() / uint64(max(1, opts.Ports)))
 
 	if sec := opts.TLS; sec.Server != nil {
@@ -269,7 +269,7 @@ func (m *Mux) drop(c net.Conn) {
 // It calls known as soon as the kind is clear, before the connection waits to be accepted.
 func (m *Mux) route(c net.Conn, known func()) {
 	defer known()
-	_ = c.SetDeadline(time.Now().Add(HandshakeTimeout))
+	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
 	peerAllowed := true
 
 	var first [1]byte
@@ -393,12 +393,12 @@ func (m *Mux) isNode(s tls.ConnectionState) bool {
 
 // dial opens a channel to the node at addr. to is the ID that the node must have, or "" for any.
 func (m *Mux) dial(ctx context.Context, addr string, ch Channel, to string) (net.Conn, error) {
-	d := net.Dialer{Timeout: HandshakeTimeout}
+	d := net.Dialer{Timeout: handshakeTimeout}
 	c, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("raftstore: peer %s: %w", addr, err)
 	}
-	_ = c.SetDeadline(time.Now().Add(HandshakeTimeout))
+	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
 
 	if m.client != nil {
 		conf := m.client().Clone()

@@ -22,7 +22,7 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		{"a quick replay", 5 * time.Second, ms / 2, 40 * kB, 5 * mB, 8000},
 		{"a shop on a slow machine", 5 * time.Second, 20 * ms, kB, 50 * kB, 8000},
 	} {
-		g := growth{limit: DefaultLogBytes}
+		g := growth{limit: defaultLogBytes}
 		g.snapshotBytes.Store(uint64(c.snapshot))
 		for range 2 {
 			for !g.due(Snapshots{Entries: 8000, Replay: c.replay}) {
@@ -51,7 +51,7 @@ func TestALargeSnapshotIsPostponed(t *testing.T) {
 		{"an idle node with large static tables", ms / 100, 50, 96 * mB, 64_000},
 		{"a full log", ms / 100, 50 * kB, 900 * mB, 11_000},
 	} {
-		g := growth{limit: DefaultLogBytes}
+		g := growth{limit: defaultLogBytes}
 		g.snapshotBytes.Store(uint64(c.snapshot))
 		for range 2 {
 			for !g.due(Snapshots{Entries: 8000, Replay: 5 * time.Second, Postpone: true}) {

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// StallTimeout bounds the silence of a peer within a request. The Raft library
+// stallTimeout bounds the silence of a peer within a request. The Raft library
 // receives a snapshot in its main loop and without a deadline: a leader that is
 // cut off or frozen in the middle of one would stop a follower, and with it the
 // majority, until TCP gives up after minutes.
-const StallTimeout = 5 * time.Second
+const stallTimeout = 5 * time.Second
 
 // steadyConn is the accepting side of a Raft connection. The peer may be silent for any time between requests, but at
 // most for stall within one.

@@ -30,7 +30,7 @@ type Snapshots struct {
 	Entries  uint64        // a snapshot is due after this many entries
 	Trailing uint64        // entries kept for followers that are a little behind
 	// Bytes is the approximate bound on the size of the log. To keep it, snapshots come sooner and fewer entries are
-	// kept. 0 means DefaultLogBytes.
+	// kept. 0 means defaultLogBytes.
 	Bytes uint64
 	// Replay allows a snapshot before Entries, once the entries since the last one have taken this long to apply and
 	// it adds little to the disk writes; 0 = never.
@@ -101,7 +101,7 @@ func Open(opts Options, sm StateMachine) (*Store, error) {
 	s := &Store{opts: opts, notify: make(chan bool, 16), stop: make(chan struct{}),
 		observed: make(chan raft.Observation, 16), cancelTerm: func() {}}
 	s.fsm = &machine{sm: sm, onFault: opts.OnFault}
-	s.fsm.growth.limit = cmp.Or(opts.Snapshots.Bytes, DefaultLogBytes)
+	s.fsm.growth.limit = cmp.Or(opts.Snapshots.Bytes, defaultLogBytes)
 	s.fsm.growth.full = make(chan struct{}, 1)
 	s.fsm.trail = s.setTrailing
 	s.votes = &votes{StableStore: opts.Stores.Stable}

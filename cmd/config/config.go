@@ -190,13 +190,13 @@ func applyFlags(v reflect.Value, flags map[string]string) error {
 		}
 		delete(left, k.path)
 		if err := yamlfile.Set(k.value, text); err != nil {
-			return errcode.Errorf(errcode.Invalid, "flag --%s: %w", FlagName(k.path), err)
+			return errcode.Errorf(errcode.Invalid, "flag --%s: %w", flagName(k.path), err)
 		}
 		return nil
 	})
 
 	for p := range left {
-		return errcode.Errorf(errcode.Invalid, "flag --%s: unknown key", FlagName(p))
+		return errcode.Errorf(errcode.Invalid, "flag --%s: unknown key", flagName(p))
 	}
 	return err
 }

@@ -81,8 +81,8 @@ func oneLine(v reflect.Value) string {
 	return fmt.Sprint(v)
 }
 
-// FlagName turns a path into a flag name: mqtt.client_id becomes mqtt-client-id.
-func FlagName(path string) string { return strings.NewReplacer(".", "-", "_", "-").Replace(path) }
+// flagName turns a path into a flag name: mqtt.client_id becomes mqtt-client-id.
+func flagName(path string) string { return strings.NewReplacer(".", "-", "_", "-").Replace(path) }
 
 // Command returns a command whose flags are the keys of cfg (a pointer to a
 // struct with tags), with --config and --print-config, and which calls run with cfg filled.
@@ -139,7 +139,7 @@ func bindFlags(fs *pflag.FlagSet, cfg any) func() map[string]string {
 			return nil // maps and lists of anything but strings get no flag
 		}
 
-		name := FlagName(k.path)
+		name := flagName(k.path)
 		paths[name] = k.path
 		usage := k.field.Tag.Get("help")
 		if d := k.field.Tag.Get("default"); d != "" {

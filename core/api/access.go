@@ -102,10 +102,10 @@ type statusError struct {
 func (e *statusError) Error() string           { return e.reason }
 func (e *statusError) ErrorCode() errcode.Code { return errcode.Invalid }
 
-// Caller authenticates a request. A request without credentials yields the zero Caller and no error, because some
+// caller authenticates a request. A request without credentials yields the zero Caller and no error, because some
 // routes are public. If the answer depends on log entries that the node has yet to apply, the error is
 // errcode.Unavailable.
-func (a *Access) Caller(r *http.Request) (auth.Caller, error) {
+func (a *Access) caller(r *http.Request) (auth.Caller, error) {
 	// Ask this first. The node may catch up between a failed lookup and the question.
 	starting := a.awaitLogins()
 
@@ -298,7 +298,7 @@ func (a *Access) authorize(r *http.Request, needed auth.Role) (auth.Caller, erro
 		}
 	}
 
-	by, err := a.Caller(r)
+	by, err := a.caller(r)
 	if err != nil {
 		return by, err
 	}

@@ -23,7 +23,7 @@ func TestWorkingMemoryIsReleasedBeforeTheSlot(t *testing.T) {
 		"Close": func(a *Answer) error { a.Close(); return nil },
 	} {
 		bubble.Test(t, func(t *testing.T) {
-			pool := &memory.Pool{Max: workingBytes + SmallAnswer}
+			pool := &memory.Pool{Max: workingBytes + smallAnswer}
 			q := NewQueries(state, QueryLimits{Concurrent: 1, Timeout: time.Minute, Pool: pool})
 			a, err := q.Ask(t.Context(), engine.Dialect{}, "SELECT 1")
 			if err != nil {

@@ -31,8 +31,8 @@ import (
 // Bounds of requests.
 const (
 	MaxQueryBytes = 64 << 10
-	MaxApplyBytes = 256 << 20 // the files of one apply
-	MaxApplies    = 4         // concurrent applies, each of which parses the rows of its static tables in memory
+	maxApplyBytes = 256 << 20 // the files of one apply
+	maxApplies    = 4         // concurrent applies, each of which parses the rows of its static tables in memory
 
 	// changeTimeout bounds a small change, such as retiring an agent, silencing an alert or editing a row.
 	changeTimeout = 30 * time.Second
@@ -100,7 +100,7 @@ type Server struct {
 	// Generation returns a comparable value that changes when tables may have changed without events. May be nil.
 	Generation func() any
 
-	// applies is a semaphore of size MaxApplies. See admitApply.
+	// applies is a semaphore of size maxApplies. See admitApply.
 	applies chan struct{}
 }
 

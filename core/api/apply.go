@@ -19,11 +19,11 @@ import (
 	"signalbox/internal/errcode"
 )
 
-// errApplies is wrapped by the error of a request that exceeds MaxApplies.
+// errApplies is wrapped by the error of a request that exceeds maxApplies.
 var errApplies = errcode.Errorf(errcode.Unavailable, "too many at once")
 
 var errTooLarge = errcode.Errorf(errcode.Invalid,
-	"apply: the files have more than %d MiB together (MaxApplyBytes): apply static tables one by one", MaxApplyBytes>>20)
+	"apply: the files have more than %d MiB together (MaxApplyBytes): apply static tables one by one", maxApplyBytes>>20)
 
 // maxFormMemory is how many bytes of a multipart form stay in memory. Larger files go to temporary files.
 const maxFormMemory = 32 << 20
@@ -45,7 +45,7 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) (any, error) {
 		defer s.Queries.limits.Pool.Tidy()()
 	}
 
-	r.Body = http.MaxBytesReader(w, r.Body, MaxApplyBytes)
+	r.Body = http.MaxBytesReader(w, r.Body, maxApplyBytes)
 	err = r.ParseMultipartForm(maxFormMemory)
 	if errors.As(err, new(*http.MaxBytesError)) {
 		return nil, fmt.Errorf("%w (%w)", errTooLarge, err)
@@ -68,13 +68,13 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) (any, error) {
 	return s.Catalog.Apply(r.Context(), req)
 }
 
-// admitApply takes one of the MaxApplies slots for requests that upload files. It fails if none is free.
+// admitApply takes one of the maxApplies slots for requests that upload files. It fails if none is free.
 func (s *Server) admitApply() (release func(), err error) {
 	select {
 	case s.applies <- struct{}{}:
 		return func() { <-s.applies }, nil
 	default:
-		return nil, fmt.Errorf("apply: %w: %d are being made (MaxApplies); try again", errApplies, MaxApplies)
+		return nil, fmt.Errorf("apply: %w: %d are being made (MaxApplies); try again", errApplies, maxApplies)
 	}
 }
 
@@ -152,7 +152,7 @@ func EncodeApply(req catalog.Request) (body []byte, contentType string, err erro
 		if err := copyFile(form, f); err != nil {
 			return nil, "", err
 		}
-		if b.Len() > MaxApplyBytes {
+		if b.Len() > maxApplyBytes {
 			return nil, "", errTooLarge
 		}
 	}

@@ -37,7 +37,7 @@ func CheckDeclared(p fsm.Pass, secret string) error {
 		return fmt.Errorf("the secret must be one line of at least %d characters and at most %d bytes: "+
 			"openssl rand -hex 32 makes one", minDeclaredChars, maxTokenBytes)
 	}
-	return checkName(p.Name, MaxTokenName)
+	return checkName(p.Name, maxTokenName)
 }
 
 func (a *Access) declared() []fsm.Pass {

@@ -18,9 +18,9 @@ import (
 	"signalbox/internal/errcode"
 )
 
-// ExportPath streams the rows of a stream or a table, without a limit:
+// exportPath streams the rows of a stream or a table, without a limit:
 // ?table=bus&from=2026-12-01&to=now&format=parquet.
-const ExportPath = "/v1/export"
+const exportPath = "/v1/export"
 
 // exportTimeout ends an export whose client has stopped reading.
 const exportTimeout = 5 * time.Minute

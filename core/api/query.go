@@ -194,12 +194,12 @@ func (x *reader) query(w http.ResponseWriter, r *http.Request) (any, error) {
 
 func setNotices(w http.ResponseWriter, a *Answer) {
 	for _, n := range a.Notices {
-		w.Header().Add(NoticeHeader, strings.Trim(strconv.QuoteToASCII(n), `"`))
+		w.Header().Add(noticeHeader, strings.Trim(strconv.QuoteToASCII(n), `"`))
 	}
 }
 
-// NoticeHeader carries each of Answer.Notices.
-const NoticeHeader = "Signalbox-Notice"
+// noticeHeader carries each of Answer.Notices.
+const noticeHeader = "Signalbox-Notice"
 
 // Answer is the result of a query. It holds a query slot and memory until it is closed.
 type Answer struct {

@@ -166,7 +166,7 @@ func TestShortQueriesPassLongOnes(t *testing.T) {
 					return nil, context.Cause(ctx)
 				}
 			}}
-			pool := &memory.Pool{Max: 4*shortBytes + SmallAnswer} // two running queries, and the results being sent
+			pool := &memory.Pool{Max: 4*shortBytes + smallAnswer} // two running queries, and the results being sent
 			q := NewQueries(long, QueryLimits{Concurrent: 2, Waiting: 8, Timeout: time.Minute, Pool: pool})
 			h := server(q).Handler()
 			codes := make(chan int, 8)
@@ -367,8 +367,8 @@ func form(body io.Reader) *http.Request {
 func TestAppliesAreBounded(t *testing.T) {
 	h := server(NewQueries(asked{}, usual)).Handler()
 	var ends []*io.PipeWriter
-	done := make(chan int, MaxApplies)
-	for range MaxApplies {
+	done := make(chan int, maxApplies)
+	for range maxApplies {
 		r, w := io.Pipe()
 		ends = append(ends, w)
 		go func() {

@@ -20,8 +20,8 @@ import (
 	"signalbox/internal/lists"
 )
 
-// MaxFilters bounds the filter parameters of a request.
-const MaxFilters = 8
+// maxFilters bounds the filter parameters of a request.
+const maxFilters = 8
 
 // RestrictionOf returns the restriction on what a role may read. Only an admin sees secrets. A role that is neither a
 // scope nor at least auth.Read sees nothing.
@@ -95,8 +95,8 @@ func (s *Server) reading(read readFunc) http.Handler {
 }
 
 func readFilters(texts []string) (filters []engine.Choice, err error) {
-	if len(texts) > MaxFilters {
-		return nil, errcode.Errorf(errcode.Invalid, "a request has at most %d filters (MaxFilters)", MaxFilters)
+	if len(texts) > maxFilters {
+		return nil, errcode.Errorf(errcode.Invalid, "a request has at most %d filters (MaxFilters)", maxFilters)
 	}
 
 	for _, text := range texts {
@@ -179,7 +179,7 @@ func visibleAlerts(state State, access *engine.Access) AlertsResponse {
 	})
 
 	out := AlertsResponse{Index: index, Alerts: alertsOf(active, access), Silences: []Silence{},
-		Resolved: alertsOf(over[:min(MaxResolved, len(over))], access)}
+		Resolved: alertsOf(over[:min(maxResolved, len(over))], access)}
 	if !access.Granted() {
 		out.Silences = silences(state.Silences())
 	}

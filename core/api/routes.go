@@ -47,7 +47,7 @@ func (s *Server) routes() []route {
 		// Queries and status.
 		{pattern: "GET /v1/query", role: auth.Read, what: "run a SQL query", read: (*reader).query, shared: true},
 		{pattern: "POST /v1/query", role: auth.Read, what: "run a SQL query", read: (*reader).query},
-		{pattern: "GET " + ExportPath, role: auth.Read, what: "export a stream or table", read: (*reader).export, long: true},
+		{pattern: "GET " + exportPath, role: auth.Read, what: "export a stream or table", read: (*reader).export, long: true},
 		{pattern: "GET /v1/status", role: auth.Read, what: "get the cluster status",
 			serve: handler(func(http.ResponseWriter, *http.Request) (any, error) { return s.Status(), nil }), shared: true},
 		{pattern: "GET /v1/tables", role: auth.Read, what: "list streams and tables", read: (*reader).tables, shared: true},
@@ -119,7 +119,7 @@ func (s *Server) AgentHandler() http.Handler {
 
 // Handler serves all routes.
 func (s *Server) Handler() http.Handler {
-	s.applies = make(chan struct{}, MaxApplies)
+	s.applies = make(chan struct{}, maxApplies)
 	return s.handler(func(*route) bool { return true })
 }
 

@@ -252,13 +252,13 @@ type Alert struct {
 type AlertsResponse struct {
 	Index    uint64  `json:"index"`
 	Alerts   []Alert `json:"alerts"`
-	Resolved []Alert `json:"resolved"` // the most recently resolved alerts, at most MaxResolved
+	Resolved []Alert `json:"resolved"` // the most recently resolved alerts, at most maxResolved
 
 	Silences []Silence `json:"silences"`
 }
 
-// MaxResolved is how many resolved alerts are listed.
-const MaxResolved = 20
+// maxResolved is how many resolved alerts are listed.
+const maxResolved = 20
 
 // alertsOf converts alerts for the API.
 func alertsOf(list []alert.Active, access *engine.Access) []Alert {

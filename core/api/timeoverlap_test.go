@@ -80,7 +80,7 @@ func TestALargeTableOfEpisodesIsReadOnlyNearTheRange(t *testing.T) {
 		if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil {
 			t.Fatal(err)
 		}
-		notice := w.Header().Get(NoticeHeader)
+		notice := w.Header().Get(noticeHeader)
 		if answer.Rows[0][0] != 2 || !strings.Contains(notice, "over 1 day beyond") || answer.Range.Caveat != notice {
 			t.Errorf("%s: %s, notice %q", table, w.Body, notice)
 		}

@@ -114,7 +114,7 @@ func (p *plant) get(query, params string) (body, notice string) {
 	if _, rows, ok := strings.Cut(body, `"rows":[`); ok {
 		body = strings.TrimSuffix(rows, "]}\n")
 	}
-	return body, w.Header().Get(NoticeHeader)
+	return body, w.Header().Get(noticeHeader)
 }
 
 func plantRange(from, to float64) string {

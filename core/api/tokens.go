@@ -18,7 +18,7 @@ import (
 
 // Bounds of tokens.
 const (
-	MaxTokenName    = 100                 // bytes
+	maxTokenName    = 100                 // bytes
 	sessionLifetime = 30 * 24 * time.Hour // the lifetime of a browser session
 	tokenTimeout    = 10 * time.Second    // for committing a change
 )
@@ -94,7 +94,7 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 	if req.Days < 0 || req.Days > 36500 {
 		return nil, errcode.Errorf(errcode.Invalid, "a token expires after 1 to 36500 days, or never (0)")
 	}
-	if err := checkName(req.Name, MaxTokenName); err != nil {
+	if err := checkName(req.Name, maxTokenName); err != nil {
 		return nil, err
 	}
 	if s.SSO != nil && strings.HasPrefix(req.Name, sso.NamePrefix) {
@@ -163,7 +163,7 @@ type Me struct {
 }
 
 func (s *Server) me(_ http.ResponseWriter, r *http.Request) (any, error) {
-	by, err := s.Access.Caller(r)
+	by, err := s.Access.caller(r)
 	return Me{Name: by.Name, Role: by.Role, Open: by == auth.Local, SSO: s.SSO != nil}, err
 }
 

@@ -78,13 +78,13 @@ func (a About) String() string {
 // Errors of Read. Each says what to do.
 var (
 	ErrForeign = errcode.Errorf(errcode.Invalid, "it is no backup of Signalbox: name a file that signalbox backup has written")
-	ErrDamaged = errcode.Errorf(errcode.Invalid,
+	errDamaged = errcode.Errorf(errcode.Invalid,
 		"it is damaged or not complete: take another one (signalbox backup list), or copy it again from where it came")
-	// ErrHistory is returned only when a backup is checked without being extracted. Such a backup can still be
+	// errHistory is returned only when a backup is checked without being extracted. Such a backup can still be
 	// restored.
-	ErrHistory = errcode.Errorf(errcode.Invalid,
+	errHistory = errcode.Errorf(errcode.Invalid,
 		"its state and results are intact and can be restored, but its history is incomplete: make a new backup")
-	ErrNewer = errcode.Errorf(errcode.Invalid, "it was made by a newer Signalbox: use that version")
+	errNewer = errcode.Errorf(errcode.Invalid, "it was made by a newer Signalbox: use that version")
 )
 
 // Results is the content of ResultsFile.
@@ -171,14 +171,14 @@ func read(r io.Reader, dir string, aboutOnly bool) (about About, err error) {
 
 	tr := tar.NewReader(zr)
 	sums := bytes.Buffer{} // the hashes of the files so far, in the format of SHA256SUMS
-	var incomplete error   // an ErrHistory, which is returned only if everything else is intact
+	var incomplete error   // an errHistory, which is returned only if everything else is intact
 	for i := range maxFiles {
 		h, err := tr.Next()
 		switch {
 		case i == 0 && !errors.Is(err, io.ErrUnexpectedEOF) && (err != nil || h.Name != aboutName):
 			return about, classifyError(err, ErrForeign)
 		case err != nil:
-			return about, classifyError(err, ErrDamaged)
+			return about, classifyError(err, errDamaged)
 		case h.Name != filepath.Base(h.Name) || strings.HasPrefix(h.Name, "."):
 			return about, ErrForeign
 		case h.Name == sumsName:
@@ -188,7 +188,7 @@ func read(r io.Reader, dir string, aboutOnly bool) (about About, err error) {
 				_, err = io.Copy(io.Discard, zr)
 			}
 			if err != nil || !bytes.Equal(theirs, sums.Bytes()) {
-				return about, classifyError(err, ErrDamaged)
+				return about, classifyError(err, errDamaged)
 			}
 			return about, incomplete
 		}
@@ -198,14 +198,14 @@ func read(r io.Reader, dir string, aboutOnly bool) (about About, err error) {
 				return
 			}
 			if err := history.Verify(content, about.Index); err != nil {
-				incomplete = fmt.Errorf("%w (%w)", ErrHistory, err)
+				incomplete = fmt.Errorf("%w (%w)", errHistory, err)
 			}
 		})
 		if err == nil && h.Name == aboutName {
 			err = about.parse(text)
 		}
 		if err != nil {
-			return about, classifyError(err, ErrDamaged)
+			return about, classifyError(err, errDamaged)
 		}
 		if aboutOnly {
 			return about, nil
@@ -219,7 +219,7 @@ func (a *About) parse(text []byte) error {
 	case err != nil || a.Format == 0 || a.Cluster == "":
 		return ErrForeign
 	case a.Format > engine.Level:
-		return fmt.Errorf("%w (%s)", ErrNewer, a.Program)
+		return fmt.Errorf("%w (%s)", errNewer, a.Program)
 	}
 	return nil
 }
@@ -266,7 +266,7 @@ type sourceError struct{ error }
 func (e *sourceError) Unwrap() error { return e.error }
 
 // classifyError decides whether to blame the backup for err. It returns err unchanged if the cause lies elsewhere, or
-// if err is already ErrForeign or ErrNewer. In all other cases it returns fallback, which wraps err if there is one.
+// if err is already ErrForeign or errNewer. In all other cases it returns fallback, which wraps err if there is one.
 func classifyError(err, fallback error) error {
 	var diskErr *fs.PathError // an error of the local disk; only a failed read is blamed on the backup
 	var storageErr *sourceError
@@ -277,7 +277,7 @@ func classifyError(err, fallback error) error {
 		return err
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return err
-	case errors.Is(err, ErrForeign), errors.Is(err, ErrNewer):
+	case errors.Is(err, ErrForeign), errors.Is(err, errNewer):
 		return err
 	}
 	return fmt.Errorf("%w (%w)", fallback, err)
@@ -294,7 +294,7 @@ func Save(ctx context.Context, to Place, name string, from io.Reader) (about Abo
 		return about, fmt.Errorf("backup to %s: %w", to, err)
 	}
 
-	if about, err = Verify(ctx, to, name); err != nil && !errors.Is(err, ErrHistory) {
+	if about, err = Verify(ctx, to, name); err != nil && !errors.Is(err, errHistory) {
 		return about, errors.Join(
 			errcode.Errorf(errcode.Internal, "what was written is not what can be read back: %w", err),
 			to.Remove(ctx, name))

@@ -71,7 +71,7 @@ func TestPlaces(t *testing.T) {
 		if err := in.Create(t.Context(), "holiday.jpg", strings.NewReader("x")); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Save(t.Context(), in, Name("c1", made.Add(2*time.Hour)), bytes.NewReader(small[:500])); !errors.Is(err, ErrDamaged) {
+		if _, err := Save(t.Context(), in, Name("c1", made.Add(2*time.Hour)), bytes.NewReader(small[:500])); !errors.Is(err, errDamaged) {
 			t.Errorf("%s: a part of a backup was taken: %v", where, err)
 		}
 		if err := in.Create(t.Context(), Name("c1", made.Add(3*time.Hour)), io.MultiReader(bytes.NewReader(small), failing{})); err == nil {
@@ -95,7 +95,7 @@ func TestPlaces(t *testing.T) {
 		if err := in.Remove(t.Context(), names[0]); err != nil {
 			t.Error(err)
 		}
-		if _, err := Verify(t.Context(), found, name); err == nil || errors.Is(err, ErrDamaged) {
+		if _, err := Verify(t.Context(), found, name); err == nil || errors.Is(err, errDamaged) {
 			t.Errorf("it is gone: %v", err)
 		}
 	}
@@ -171,7 +171,7 @@ func TestDamageIsFound(t *testing.T) {
 	}
 	plain := unpacked(t, whole)
 	for i := range whole {
-		if _, err := Read(bytes.NewReader(whole[:i]), ""); !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrForeign) {
+		if _, err := Read(bytes.NewReader(whole[:i]), ""); !errors.Is(err, errDamaged) && !errors.Is(err, ErrForeign) {
 			t.Fatalf("cut after %d of %d bytes: %v", i, len(whole), err)
 		}
 		changed := bytes.Clone(whole)
@@ -194,7 +194,7 @@ func TestDamageIsFound(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	if _, err := Read(&newer, ""); !errors.Is(err, ErrNewer) {
+	if _, err := Read(&newer, ""); !errors.Is(err, errNewer) {
 		t.Errorf("of a newer program: %v", err)
 	}
 }

@@ -101,7 +101,7 @@ func descendsFrom(restoredFrom map[string]string, cluster, from string) bool {
 // and fails only for an error of the place.
 func readAbout(ctx context.Context, in Place, name string) (About, error) {
 	about, err := verify(ctx, in, name, readAboutOnly)
-	if errors.Is(err, ErrForeign) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer) {
+	if errors.Is(err, ErrForeign) || errors.Is(err, errDamaged) || errors.Is(err, errNewer) {
 		return About{}, nil
 	}
 	return about, err

@@ -102,7 +102,7 @@ func TestADiskThatIsNotMounted(t *testing.T) {
 	}
 	step := func(what, want string) {
 		t.Helper()
-		if err := Mounted(in, data); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if err := mounted(in, data); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", what, err, want)
 		}
 	}

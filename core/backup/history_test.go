@@ -14,7 +14,7 @@ func TestDamagedHistoryFailsTheCheckButNotARestore(t *testing.T) {
 	if err := errors.Join(err, Write(b, About{Cluster: "1", Index: 9}, nil, dir, ReadingsFile)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Read(bytes.NewReader(b.Bytes()), ""); !errors.Is(err, ErrHistory) {
+	if _, err := Read(bytes.NewReader(b.Bytes()), ""); !errors.Is(err, errHistory) {
 		t.Errorf("check: %v", err)
 	}
 	if _, err := Read(b, t.TempDir()); err != nil {

@@ -21,10 +21,10 @@ type seen struct {
 	Apart bool   `json:"apart"` // it was on another disk than data_dir
 }
 
-// Mounted fails if the disk of a backup folder seems to be unmounted. Call it before writing a backup. Without its
+// mounted fails if the disk of a backup folder seems to be unmounted. Call it before writing a backup. Without its
 // disk, the folder looks missing or empty, and the backup would land on the very disk whose loss it is meant to
 // survive. To detect that, Mounted records the folder in data_dir, and whether it was on another disk.
-func Mounted(in Place, dataDir string) error {
+func mounted(in Place, dataDir string) error {
 	to, ok := in.(folder)
 	if !ok {
 		return nil

@@ -60,7 +60,7 @@ func (c *Schedule) Run(ctx context.Context) {
 			wait = due
 		} else if place, _, err := At(c.To); err == nil {
 			// A follower records the folder too, so that it can detect an unmounted disk once it becomes the leader.
-			_ = Mounted(place, c.DataDir)
+			_ = mounted(place, c.DataDir)
 		}
 
 		select {
@@ -86,7 +86,7 @@ func (c *Schedule) backUp(ctx context.Context) (*api.BackupStatus, time.Duration
 	place, _, err := At(c.To)
 	var all []Entry
 	if err == nil {
-		err = Mounted(place, c.DataDir)
+		err = mounted(place, c.DataDir)
 	}
 	if err == nil {
 		all, err = c.listOwn(ctx, place)
@@ -98,7 +98,7 @@ func (c *Schedule) backUp(ctx context.Context) (*api.BackupStatus, time.Duration
 		}
 		// Call Mounted again to record the folder, which the first backup may just have created.
 		if err == nil {
-			err = Mounted(place, c.DataDir)
+			err = mounted(place, c.DataDir)
 		}
 		if err == nil && len(all) == 0 {
 			err = fmt.Errorf("the backup that was written to %s is not there", place)

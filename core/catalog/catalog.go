@@ -233,7 +233,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		return Answer{}, err
 	}
 
-	changed, err := SetRows(p, files)
+	changed, err := setRows(p, files)
 	if err == nil {
 		err = c.checkPlan(p)
 	}

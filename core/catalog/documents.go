@@ -14,8 +14,8 @@ import (
 	"signalbox/internal/feature"
 )
 
-// DocumentKinds are the kinds of declaration that YAML files may contain besides alert rules.
-var DocumentKinds = []document.Kind{
+// documentKinds are the kinds of declaration that YAML files may contain besides alert rules.
+var documentKinds = []document.Kind{
 	{Key: "receivers", Kind: ddl.KindReceiver, List: true, Check: notify.Check},
 	{Key: "page", Kind: ddl.KindPage, Check: page.Check},
 	{Key: "agent_configs", Kind: ddl.KindAgentConfig, List: true, Check: fleet.Check},
@@ -25,7 +25,7 @@ var DocumentKinds = []document.Kind{
 // readYAML adds the alert rules and the documents of a YAML file to a change. declared maps each document seen so far
 // to its file, to detect duplicates.
 func readYAML(c *ddl.Change, f ddl.File, declared map[string]string) error {
-	docs, rules, errs := document.Read(f, DocumentKinds)
+	docs, rules, errs := document.Read(f, documentKinds)
 	if rules {
 		c.Rules = append(c.Rules, f)
 	}
@@ -49,7 +49,7 @@ func readYAML(c *ddl.Change, f ddl.File, declared map[string]string) error {
 
 // DocumentFiles writes documents as files that apply takes, one for each kind.
 func DocumentFiles(docs []ddl.Document) (files []ddl.File) {
-	for _, k := range DocumentKinds {
+	for _, k := range documentKinds {
 		of := slices.DeleteFunc(slices.Clone(docs), func(d ddl.Document) bool { return d.Kind != k.Kind })
 		if len(of) > 0 {
 			files = append(files, ddl.File{Name: k.Key + ".yaml", Text: document.Format(k, of)})
@@ -126,7 +126,7 @@ func (c *Catalog) checkDocumentLevel(docs []ddl.Document) error {
 	return nil
 }
 
-// checkFleet validates what agents receive after a change. SetRows must have been called on the plan.
+// checkFleet validates what agents receive after a change. setRows must have been called on the plan.
 func checkFleet(p *engine.Plan) error {
 	_, err := p.OnBoard().Encode()
 	return errors.Join(err, fleet.CheckPlan(p.Plan))

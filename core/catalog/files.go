@@ -69,13 +69,13 @@ func (f File) Text() (string, error) {
 	return string(text), nil
 }
 
-// Endings are the extensions of files with the rows of a static table. The format of such a file is detected from its
+// endings are the extensions of files with the rows of a static table. The format of such a file is detected from its
 // content.
-var Endings = []string{".csv", ".jsonl", ".ndjson", ".json", ".geojson", ".tsv", ".tab", ".txt", ".xlsx"}
+var endings = []string{".csv", ".jsonl", ".ndjson", ".json", ".geojson", ".tsv", ".tab", ".txt", ".xlsx"}
 
 // IsRows reports whether a file may have the rows of a static table, by its name.
 func IsRows(path string) bool {
-	return slices.Contains(Endings, strings.ToLower(filepath.Ext(path)))
+	return slices.Contains(endings, strings.ToLower(filepath.Ext(path)))
 }
 
 // ReadRows reads the rows of a table without a key, also from a workbook.
@@ -109,7 +109,7 @@ func (f File) readRows(schema *column.Schema, key func() []string,
 type Rows struct {
 	File
 	Table string
-	batch *column.Batch // the parsed rows, set by SetRows or by a poll
+	batch *column.Batch // the parsed rows, set by setRows or by a poll
 
 	isPolled bool          // batch is the result of a poll, and there is no file
 	claim    *memory.Claim // shared by all files of the change; nil for no memory limit
@@ -194,7 +194,7 @@ func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 
 	p, err := eng.Plan(change)
 	if err == nil {
-		_, err = SetRows(p, rows)
+		_, err = setRows(p, rows)
 	}
 
 	if err == nil {
@@ -210,9 +210,9 @@ func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 	return p, err
 }
 
-// SetRows gives static tables of a plan their new rows. It returns the files whose rows differ from those that the
+// setRows gives static tables of a plan their new rows. It returns the files whose rows differ from those that the
 // tables have; its error names every file that does not fit.
-func SetRows(p *engine.Plan, files []Rows) (changed []Rows, err error) {
+func setRows(p *engine.Plan, files []Rows) (changed []Rows, err error) {
 	var errs []error
 	for _, f := range files {
 		differs, err := f.set(p)

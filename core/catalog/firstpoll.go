@@ -151,7 +151,7 @@ func (d *declaredAhead) explain(err error) error {
 
 // checkAhead validates the whole change, so that no part of an invalid change is committed.
 func (c *Catalog) checkAhead(p *engine.Plan, files []Rows) error {
-	if _, err := SetRows(p, files); err != nil {
+	if _, err := setRows(p, files); err != nil {
 		return err
 	}
 	return c.checkPlan(p)

@@ -33,8 +33,8 @@ const (
 	ReadBytes    = 1 << 20
 	WriteTimeout = 60 * time.Second
 
-	// The pause before a retry doubles from RetryFirst to RetryMax.
-	RetryFirst = 100 * time.Millisecond
+	// The pause before a retry doubles from retryFirst to RetryMax.
+	retryFirst = 100 * time.Millisecond
 	RetryMax   = 10 * time.Second
 	// lastingFailure is how long a sink must fail before a warning is logged, and a table before its rows may be
 	// discarded.
@@ -42,14 +42,14 @@ const (
 
 	// AckEvery is the usual interval at which cursors are replicated.
 	AckEvery = time.Second
-	// AckAlerts replaces AckEvery after alerts were delivered, because the next leader would send them again.
-	AckAlerts = 20 * time.Millisecond
+	// ackAlerts replaces AckEvery after alerts were delivered, because the next leader would send them again.
+	ackAlerts = 20 * time.Millisecond
 
 	// RemindEvery is how often alert states are republished to a broker that may lose them. They are also republished
 	// at the start of a term.
 	RemindEvery = time.Minute
-	// MaxResolved is how many recently ended alerts are republished, since a broker may still show an older state.
-	MaxResolved = 1000
+	// maxResolved is how many recently ended alerts are republished, since a broker may still show an older state.
+	maxResolved = 1000
 
 	// maxRefusals is how many refused rows one log entry reports. Further ones are only counted.
 	maxRefusals = 256
@@ -198,7 +198,7 @@ func (d *Delivery) ack(name string, upTo uint64, refused []fsm.SinkRefusal) {
 	}
 }
 
-// hurryAcks makes replicate propose the cursors within AckAlerts.
+// hurryAcks makes replicate propose the cursors within ackAlerts.
 func (d *Delivery) hurryAcks() {
 	select {
 	case d.alerted <- struct{}{}:
@@ -206,7 +206,7 @@ func (d *Delivery) hurryAcks() {
 	}
 }
 
-// replicate proposes the newest cursors in one entry, at most every AckEvery, or after AckAlerts when hurryAcks was
+// replicate proposes the newest cursors in one entry, at most every AckEvery, or after ackAlerts when hurryAcks was
 // called.
 func (d *Delivery) replicate(ctx context.Context) {
 	for {
@@ -219,7 +219,7 @@ func (d *Delivery) replicate(ctx context.Context) {
 		select {
 		case <-time.After(AckEvery):
 		case <-d.alerted:
-			if !routine.Pause(ctx, AckAlerts) {
+			if !routine.Pause(ctx, ackAlerts) {
 				return
 			}
 		case <-ctx.Done():

@@ -21,14 +21,14 @@ const (
 	CauseOverflow = "overflow"
 	CauseSync     = "sync"
 	CauseNewSink  = "new sink"
-	CauseJob      = "job"
+	causeJob      = "job"
 	CauseRestored = "restored"
 	CauseEmptied  = "emptied"
 	CauseRepair   = "repair"
 )
 
 var causes = [...]string{outbox.Overflow: CauseOverflow, outbox.Requested: CauseSync, outbox.NewSink: CauseNewSink,
-	outbox.Deferred: CauseJob, outbox.Rewound: CauseRestored, outbox.Emptied: CauseEmptied,
+	outbox.Deferred: causeJob, outbox.Rewound: CauseRestored, outbox.Emptied: CauseEmptied,
 	outbox.NewTables: CauseNewSink, outbox.Repaired: CauseRepair}
 
 // maxListedTables is how many tables a message about a gap names.
@@ -62,7 +62,7 @@ func (g Gap) IsFault() bool {
 	case CauseOverflow, CauseRestored, CauseRepair:
 		return true
 	}
-	return g.Cause == CauseJob && len(g.Lost) > 0
+	return g.Cause == causeJob && len(g.Lost) > 0
 }
 
 // awaitsSync reports whether the gap is filled only on request.
@@ -147,7 +147,7 @@ func (g Gap) String() string {
 		return "it has only the results since it was added"
 	case CauseEmptied:
 		return "its database was emptied or replaced; signalbox sinks sync fills it"
-	case CauseJob:
+	case causeJob:
 		parts = append(parts, "a job has gone on without it")
 	case CauseRepair:
 		parts = append(parts, "a repair has added late readings to its tables")

@@ -13,7 +13,7 @@ import (
 // announcePolicy replicates this leader's sink settings once per term, as soon as the feature level allows it. It
 // returns when ctx ends.
 func (d *Delivery) announcePolicy(ctx context.Context) {
-	backoff := routine.Backoff{First: RetryFirst, Max: AckEvery}
+	backoff := routine.Backoff{First: retryFirst, Max: AckEvery}
 	for {
 		if feature.At(d.opts.Source.Level()).Has(feature.SinkPolicy) {
 			if _, err := d.opts.Submit.Submit(ctx, fsm.GapItem(fsm.GapStep{Policy: d.policy()})); err == nil {

@@ -31,7 +31,7 @@ func (br *brokerDriver) remind(ctx context.Context, ob *outbox.Outbox) error {
 		return nil
 	}
 
-	active, over, _ := br.w.d.opts.Alerts(MaxResolved)
+	active, over, _ := br.w.d.opts.Alerts(maxResolved)
 	if ob.Stats().Newest > br.w.upTo() || br.w.held[sinks.Alerts] != nil {
 		return nil // new output has arrived or alerts are held, so try again later
 	}

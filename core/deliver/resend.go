@@ -333,7 +333,7 @@ func (db *databaseDriver) alertStates() []alert.Active {
 	if db.w.d.opts.Alerts == nil {
 		return nil
 	}
-	active, over, _ := db.w.d.opts.Alerts(MaxResolved)
+	active, over, _ := db.w.d.opts.Alerts(maxResolved)
 	return slices.Concat(active, over)
 }
 

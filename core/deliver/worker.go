@@ -182,7 +182,7 @@ func isPartial(err error) bool {
 
 // backoff returns the pause after so many consecutive failures. It grows exponentially, with jitter.
 func (w *worker) backoff(failures int) time.Duration {
-	d := routine.Backoff{First: RetryFirst, Max: RetryMax}.After(failures)
+	d := routine.Backoff{First: retryFirst, Max: RetryMax}.After(failures)
 	w.d.mu.Lock()
 	defer w.d.mu.Unlock()
 	return d/2 + time.Duration(w.d.opts.Rand.Int64N(int64(d/2)+1))

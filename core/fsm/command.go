@@ -296,11 +296,11 @@ func HealthItem(rows *column.Batch) Item {
 	switch rows.Schema {
 	case ConditionsSchema:
 		kind = ItemConditions
-	case QueryHealthSchema:
+	case queryHealthSchema:
 		kind = ItemQueryHealth
-	case FactsHealthSchema:
+	case factsHealthSchema:
 		kind = ItemFactsHealth
-	case FleetHealthSchema:
+	case fleetHealthSchema:
 		kind = ItemFleetHealth
 	}
 	return Item{Kind: kind, Data: enc.AppendRows(nil, rows)}

@@ -43,8 +43,8 @@ var diagnosisFields = fieldsOf("reason", column.String, "silent_minutes", column
 	"decode_errors", column.BigInt, "decode_error", column.String, "clock_offset_seconds", column.BigInt,
 	"month_bytes_sent", column.BigInt, "month_bytes_received", column.BigInt)
 
-// FleetHealthSchema is the schema of $health from FleetLevel on.
-var FleetHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(
+// fleetHealthSchema is the schema of $health from FleetLevel on.
+var fleetHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(
 	engine.HealthSchema.Fields, fieldsOf("version", column.String, "waiting", column.BigInt), diagnosisFields)}
 
 // reductionFields are the columns of reductionRow in agents$status.

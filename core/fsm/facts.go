@@ -35,12 +35,12 @@ func (x *AgentFacts) row() []column.Datum {
 		column.I64(int64(x.EstimatedTimes)), {S: x.TrustedCAs, Null: x.TrustedCAs == ""}}
 }
 
-// FactsHealthSchema is the schema of $health from feature.AgentFacts on.
-var FactsHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(FleetHealthSchema.Fields,
+// factsHealthSchema is the schema of $health from feature.AgentFacts on.
+var factsHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(fleetHealthSchema.Fields,
 	fieldsOf("agent_certificate_days", column.BigInt))}
 
-// QueryHealthSchema is the schema of $health from feature.QueryHealth on.
-var QueryHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(FactsHealthSchema.Fields,
+// queryHealthSchema is the schema of $health from feature.QueryHealth on.
+var queryHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(factsHealthSchema.Fields,
 	fieldsOf("query_name", column.String, "query_suspended", column.Boolean,
 		"busy_percent", column.BigInt, "costliest_query", column.String))}
 
@@ -48,11 +48,11 @@ var QueryHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Co
 func HealthSchemaAt(level int) *column.Schema {
 	switch {
 	case feature.At(level).Has(feature.QueryHealth):
-		return QueryHealthSchema
+		return queryHealthSchema
 	case feature.At(level).Has(feature.AgentFacts):
-		return FactsHealthSchema
+		return factsHealthSchema
 	case feature.At(level).Has(feature.Fleet):
-		return FleetHealthSchema
+		return fleetHealthSchema
 	}
 	return engine.HealthSchema
 }

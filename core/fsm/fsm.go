@@ -78,8 +78,8 @@ type Options struct {
 	Conditions func() []condition.Condition
 }
 
-// DefaultMaxAgents bounds the registry of agents.
-const DefaultMaxAgents = 100_000
+// defaultMaxAgents bounds the registry of agents.
+const defaultMaxAgents = 100_000
 
 // Machine implements raftstore.StateMachine.
 type Machine struct {

@@ -50,11 +50,11 @@ func (m *Machine) applyItem(it Item, poison bool) Result {
 	case ItemHealth:
 		err = m.applyHealth(it.Data, engine.HealthSchema)
 	case ItemFleetHealth:
-		err = m.applyHealth(it.Data, FleetHealthSchema)
+		err = m.applyHealth(it.Data, fleetHealthSchema)
 	case ItemFactsHealth:
-		err = m.applyHealth(it.Data, FactsHealthSchema)
+		err = m.applyHealth(it.Data, factsHealthSchema)
 	case ItemQueryHealth:
-		err = m.applyHealth(it.Data, QueryHealthSchema)
+		err = m.applyHealth(it.Data, queryHealthSchema)
 	case ItemConditions:
 		err = m.applyHealth(it.Data, ConditionsSchema)
 	case ItemAgentConditions:

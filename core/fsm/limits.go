@@ -37,7 +37,7 @@ func (m *Machine) Limits() Limits {
 func (m *Machine) limitsOf(s *state) Limits {
 	return cmp.Or(s.limits, Limits{
 		MaxKeys:     cmp.Or(m.opts.Engine.MaxKeys, engine.DefaultMaxKeys),
-		MaxAgents:   cmp.Or(m.opts.MaxAgents, DefaultMaxAgents),
+		MaxAgents:   cmp.Or(m.opts.MaxAgents, defaultMaxAgents),
 		IdleTimeout: cmp.Or(m.opts.IdleTimeout, DefaultIdleTimeout),
 	})
 }

@@ -50,9 +50,9 @@ func TestRetentionPerStream(t *testing.T) {
 
 func TestAWrongDateExpiresNoStream(t *testing.T) {
 	l, n := newLog(4), newNode(t, Options{})
-	n.Retain(map[string]time.Duration{"bus": 96 * time.Hour, "door": 50 * DefaultKeep})
+	n.Retain(map[string]time.Duration{"bus": 96 * time.Hour, "door": 50 * defaultKeep})
 	l.feed(t, 48, n)
-	l.now += 12 * DefaultKeep.Microseconds()
+	l.now += 12 * defaultKeep.Microseconds()
 	l.feed(t, 2, n)
 	n.expire()
 	if _, truncated := n.View().Horizon("bus", "time"); truncated {

@@ -33,15 +33,15 @@ import (
 
 // These are the defaults of Options.
 const (
-	DefaultKeep = 30 * 24 * time.Hour
-	// Even on a small disk, history may take 1/DefaultShare of the sum of its own size and the free space.
-	DefaultShare = 4
+	defaultKeep = 30 * 24 * time.Hour
+	// Even on a small disk, history may take 1/defaultShare of the sum of its own size and the free space.
+	defaultShare = 4
 )
 
 // Options configures a Store.
 type Options struct {
 	Dir string
-	// Keep is the retention of the streams that declare none. 0 means DefaultKeep.
+	// Keep is the retention of the streams that declare none. 0 means defaultKeep.
 	Keep time.Duration
 	// MaxBytes is the quota. 0 means the free space, less a reserve.
 	MaxBytes int64
@@ -149,7 +149,7 @@ type Store struct {
 
 // Open indexes the files in opt.Dir and starts the writer. Damaged and missing parts become holes.
 func Open(opt Options) (*Store, error) {
-	opt.Keep = cmp.Or(opt.Keep, DefaultKeep)
+	opt.Keep = cmp.Or(opt.Keep, defaultKeep)
 	opt.Log = logging.OrDiscard(opt.Log)
 	if err := atomicfile.MkdirAll(opt.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("history: %w", err)
@@ -328,7 +328,7 @@ func (s *Store) Kept() ([]Span, Lost) {
 	if old {
 		view := s.View()
 		kept = view.Spans()
-		tables := view.TableSpans()
+		tables := view.tableSpans()
 		s.locked(func() {
 			s.kept = kept
 			s.keptTables = tables

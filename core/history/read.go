@@ -492,7 +492,7 @@ func (v *View) heads() (out []*head) {
 }
 
 // Spans summarizes the readings of each stream, including how far back they go. Their Bytes include a proportional
-// share of everything else that blocks hold, such as watermarks, but not the TableSpans.
+// share of everything else that blocks hold, such as watermarks, but not the tableSpans.
 func (v *View) Spans() (out []Span) {
 	for _, h := range v.heads() {
 		for _, s := range h.streams {
@@ -515,7 +515,7 @@ func (v *View) Spans() (out []Span) {
 	for _, x := range v.stored {
 		stored += x.size
 	}
-	for _, t := range v.TableSpans() {
+	for _, t := range v.tableSpans() {
 		stored -= int64(t.Bytes)
 	}
 	for _, x := range out {

@@ -62,7 +62,7 @@ func (s *Store) quota(size int64) int64 {
 	// Take the available space less the reserve, but at least the share of a small disk. The result must not be 0,
 	// which would mean no limit.
 	available := s.opt.Room() + size
-	return max(1, available/DefaultShare, available-max(available/reserveShare, minReserve))
+	return max(1, available/defaultShare, available-max(available/reserveShare, minReserve))
 }
 
 // Room is how many bytes history may grow before its quota drops files.

@@ -17,9 +17,9 @@ type TableSpan struct {
 	Oldest, Newest int64 // when the first and the last change arrived, µs
 }
 
-// TableSpans lists the tables that have changes in history, the largest first. Blocks that were written without
+// tableSpans lists the tables that have changes in history, the largest first. Blocks that were written without
 // RecordChangeSizes are not counted.
-func (v *View) TableSpans() (out []TableSpan) {
+func (v *View) tableSpans() (out []TableSpan) {
 	for _, x := range v.stored {
 		for _, t := range x.head.changed {
 			if t.bytes == 0 {
@@ -39,7 +39,7 @@ func (v *View) TableSpans() (out []TableSpan) {
 	return out
 }
 
-// KeptTables returns TableSpans from the cache that Kept maintains.
+// KeptTables returns tableSpans from the cache that Kept maintains.
 func (s *Store) KeptTables() (tables []TableSpan) {
 	s.Kept()
 	s.locked(func() { tables = s.keptTables })

@@ -34,7 +34,7 @@ import (
 // Bounds of the agent link.
 const (
 	MaxConnections   = 50_000                 // agents connected to one node
-	MaxInFlightBytes = 64 << 20               // bodies of all agents that are proposed and not yet applied
+	maxInFlightBytes = 64 << 20               // bodies of all agents that are proposed and not yet applied
 	helloTimeout     = 15 * time.Second       // for the first message, which takes a round trip
 	silenceTimeout   = 90 * time.Second       // a connection without any message for this long is dead
 	grantTimeout     = 10 * time.Second       // a Hello waits this long for a leader
@@ -501,7 +501,7 @@ func (x *session) handleBatch(m *wire.BatchMessage) bool {
 
 	// A batch is always admitted if nothing else is in flight.
 	size := int64(len(body))
-	if x.server.inFlight.Add(size) > MaxInFlightBytes && x.server.inFlight.Load() > size {
+	if x.server.inFlight.Add(size) > maxInFlightBytes && x.server.inFlight.Load() > size {
 		x.server.inFlight.Add(-size)
 		x.slowDown(m.Seq, "too much is in flight")
 		return true
@@ -509,7 +509,7 @@ func (x *session) handleBatch(m *wire.BatchMessage) bool {
 
 	it := fsm.BatchItem(wire.BatchID{Agent: x.agent, Epoch: m.Epoch, Seq: m.Seq, First: m.First}, m.Hash, body)
 	seq := m.Seq
-	err = x.server.Proposer.EnqueueGrouped(it, interval, func(r fsm.Result, err error) {
+	err = x.server.Proposer.enqueueGrouped(it, interval, func(r fsm.Result, err error) {
 		x.server.inFlight.Add(-size)
 		x.settle(seq, r, err)
 	})
@@ -546,7 +546,7 @@ func (x *session) handleHeartbeat(m *wire.Heartbeat) {
 		interval = 0
 	}
 
-	err := x.server.Proposer.EnqueueGrouped(fsm.HeartbeatItem(x.agent, m), interval, func(r fsm.Result, err error) {
+	err := x.server.Proposer.enqueueGrouped(fsm.HeartbeatItem(x.agent, m), interval, func(r fsm.Result, err error) {
 		x.beats.Add(-1)
 		if err == nil && r.Verdict == fsm.Fenced {
 			x.fenced()

@@ -73,7 +73,7 @@ func (x *session) replicateConditions() {
 		}
 	}
 	item := fsm.AgentConditionsItem(x.agent, x.conditions)
-	done(fsm.Result{}, x.server.Proposer.EnqueueGrouped(item, groupInterval, done))
+	done(fsm.Result{}, x.server.Proposer.enqueueGrouped(item, groupInterval, done))
 }
 
 // nameTaken begins the reason with which this node or the state machine refuses the second agent of a name.

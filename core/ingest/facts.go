@@ -70,7 +70,7 @@ func (x *session) replicateFacts() {
 			x.factsKnown.Store(false)
 		}
 	}
-	done(fsm.Result{}, x.server.Proposer.EnqueueGrouped(fsm.FactsItem(x.agent, facts), groupInterval, done))
+	done(fsm.Result{}, x.server.Proposer.enqueueGrouped(fsm.FactsItem(x.agent, facts), groupInterval, done))
 }
 
 // certificateIsStale reports whether the agent should reconnect to show its current certificate; see recheckBefore.
@@ -91,7 +91,7 @@ func (s *AgentServer) Expired(agent string, expiry time.Time) (news string) {
 	if facts, ok := s.Machine.Facts(agent); ok && facts.CertificateExpires == 0 {
 		facts.CertificateExpires = expiry.UnixMicro()
 		// If this fails, the agent's next attempt repeats it.
-		_ = s.Proposer.EnqueueGrouped(fsm.FactsItem(agent, facts), groupInterval, func(fsm.Result, error) {})
+		_ = s.Proposer.enqueueGrouped(fsm.FactsItem(agent, facts), groupInterval, func(fsm.Result, error) {})
 	}
 
 	if !s.noteRefusal(agent, why) {

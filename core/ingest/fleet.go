@@ -99,7 +99,7 @@ func (x *session) syncFleetState() {
 			x.reporting.Store(false)
 		}
 		item := fsm.ReportItem(x.agent, x.process, report)
-		if err := x.server.Proposer.EnqueueGrouped(item, groupInterval, done); err != nil {
+		if err := x.server.Proposer.enqueueGrouped(item, groupInterval, done); err != nil {
 			done(fsm.Result{}, err)
 		}
 	}

@@ -152,7 +152,7 @@ func (f *Forwarder) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.link != nil {
-		f.link.fail(ErrClosed)
+		f.link.fail(errClosed)
 	}
 }
 

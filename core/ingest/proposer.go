@@ -54,7 +54,7 @@ var (
 	ErrNoLeader      = errcode.Errorf(errcode.Unavailable, "ingest: no leader is known now")
 	ErrOverloaded    = raftstore.ErrOverloaded
 	ErrIndeterminate = raftstore.ErrIndeterminate
-	ErrClosed        = errcode.Errorf(errcode.Unavailable, "ingest: node is shutting down")
+	errClosed        = errcode.Errorf(errcode.Unavailable, "ingest: node is shutting down")
 )
 
 // Log is what the proposer needs of a raftstore.Store.
@@ -84,7 +84,7 @@ type Options struct {
 }
 
 // Proposer gathers items into entries. Items that arrive while entries are in flight share the next entry. An idle
-// proposer sends at once, unless all queued items came from EnqueueGrouped and may still wait.
+// proposer sends at once, unless all queued items came from enqueueGrouped and may still wait.
 type Proposer struct {
 	opts Options
 
@@ -156,12 +156,12 @@ func (p *Proposer) follow() {
 
 // Enqueue queues an item. done is called once, from another goroutine and in the order of the log, and must not block.
 func (p *Proposer) Enqueue(it fsm.Item, done func(fsm.Result, error)) error {
-	return p.EnqueueGrouped(it, 0, done)
+	return p.enqueueGrouped(it, 0, done)
 }
 
-// EnqueueGrouped is Enqueue with group commit. The item joins the next entry, but triggers one only when interval has
+// enqueueGrouped is Enqueue with group commit. The item joins the next entry, but triggers one only when interval has
 // passed since the previous entry. So it waits for at most interval, and not at all on a quiet node.
-func (p *Proposer) EnqueueGrouped(it fsm.Item, interval time.Duration, done func(fsm.Result, error)) error {
+func (p *Proposer) enqueueGrouped(it fsm.Item, interval time.Duration, done func(fsm.Result, error)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.enqueue(queuedItem{item: it, done: done, due: p.last.Add(interval)})
@@ -171,7 +171,7 @@ func (p *Proposer) EnqueueGrouped(it fsm.Item, interval time.Duration, done func
 func (p *Proposer) enqueue(w queuedItem) error {
 	it := w.item
 	if p.closed {
-		return ErrClosed
+		return errClosed
 	}
 
 	// A forwarded item overtakes the overflow, so the overflow does not count against it.
@@ -239,7 +239,7 @@ func (p *Proposer) Submit(ctx context.Context, it fsm.Item) (fsm.Result, error) 
 			}
 		}
 
-		if errors.Is(err, ErrIndeterminate) || errors.Is(err, ErrClosed) {
+		if errors.Is(err, ErrIndeterminate) || errors.Is(err, errClosed) {
 			return fsm.Result{}, err
 		}
 		select {
@@ -469,7 +469,7 @@ func (p *Proposer) Stats() ProposerStats {
 	return s
 }
 
-// Close answers what is queued with ErrClosed and waits for what is in flight.
+// Close answers what is queued with errClosed and waits for what is in flight.
 func (p *Proposer) Close() {
 	p.mu.Lock()
 	p.closed = true
@@ -483,6 +483,6 @@ func (p *Proposer) Close() {
 	p.wg.Wait()
 	p.alarm.Stop()
 	for _, w := range queue {
-		w.done(fsm.Result{}, ErrClosed)
+		w.done(fsm.Result{}, errClosed)
 	}
 }

@@ -72,7 +72,7 @@ func (p *Proposer) Tick(ctx context.Context, every time.Duration) {
 			it = p.opts.Check()
 			checked = time.Now()
 		}
-		if p.EnqueueGrouped(it, interval, func(fsm.Result, error) { pending.Store(false) }) != nil {
+		if p.enqueueGrouped(it, interval, func(fsm.Result, error) { pending.Store(false) }) != nil {
 			pending.Store(false)
 		}
 	}

@@ -66,7 +66,7 @@ type Receiver struct {
 
 // The default and the minimums of a Receiver's durations.
 const (
-	DefaultWait    = 10 * time.Second
+	defaultWait    = 10 * time.Second
 	leastRepeat    = time.Minute
 	leastHeartbeat = 10 * time.Second
 )
@@ -141,7 +141,7 @@ func (r Receiver) compile() (*receiver, error) {
 		fallback  time.Duration
 		least     time.Duration
 	}{
-		{key: "wait", text: r.Wait, to: &c.wait, fallback: DefaultWait},
+		{key: "wait", text: r.Wait, to: &c.wait, fallback: defaultWait},
 		{key: "repeat", text: r.Repeat, to: &c.repeat, least: leastRepeat},
 		{key: "heartbeat", text: r.Heartbeat, to: &c.heartbeat, least: leastHeartbeat},
 		{key: "after", text: r.After, to: &c.after},
@@ -210,7 +210,7 @@ func (r *receiver) maxAlerts() int {
 	case r.isForPeople():
 		return 0
 	}
-	return MaxWebhookAlerts
+	return maxWebhookAlerts
 }
 
 // retryPauseLimit returns the longest pause between two attempts. It is short for Alertmanager, which resolves alerts

@@ -95,8 +95,8 @@ type WebhookAlert struct {
 	MaxValue     *float64          `json:"maxValue,omitempty"`
 }
 
-// MaxWebhookAlerts bounds the alerts in one call; more are counted in truncatedAlerts.
-const MaxWebhookAlerts = 1000
+// maxWebhookAlerts bounds the alerts in one call; more are counted in truncatedAlerts.
+const maxWebhookAlerts = 1000
 
 // payload returns the default webhook body for a message.
 func (n *Notifier) payload(r *receiver, m message) Webhook {
@@ -111,11 +111,11 @@ func (n *Notifier) payload(r *receiver, m message) Webhook {
 		ExternalURL:     n.opts.ExternalURL,
 		GroupKey:        r.Name,
 		GroupLabels:     map[string]string{},
-		TruncatedAlerts: max(0, len(m.Changes)-MaxWebhookAlerts),
+		TruncatedAlerts: max(0, len(m.Changes)-maxWebhookAlerts),
 		Alerts:          []WebhookAlert{},
 	}
 
-	for i, x := range m.Changes[:min(len(m.Changes), MaxWebhookAlerts)] {
+	for i, x := range m.Changes[:min(len(m.Changes), maxWebhookAlerts)] {
 		a := WebhookAlert{
 			Status:       status([]*change{x}),
 			State:        string(x.To),

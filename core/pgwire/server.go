@@ -34,7 +34,7 @@ import (
 
 // The limits of the server.
 const (
-	MaxSessions    = 2000             // concurrent clients; a tool's connection pool has 5 to 20
+	maxSessions    = 2000             // concurrent clients; a tool's connection pool has 5 to 20
 	beginTimeout   = 10 * time.Second // for the TLS handshake, the startup message and the password
 	answerTimeout  = 2 * time.Minute  // for a client to read what was sent
 	maxMessage     = 1 << 20          // bytes in one message from a client
@@ -204,9 +204,9 @@ func (s *Server) begin(c net.Conn, b *pgproto3.Backend, m *pgproto3.StartupMessa
 		_ = b.Flush()
 	}
 
-	if n := s.sessions.Add(1); n > MaxSessions {
+	if n := s.sessions.Add(1); n > maxSessions {
 		s.sessions.Add(-1)
-		refuse(refusal(stateTooManyConnections, "there are %d clients, which is the most for one node; ask another node", MaxSessions))
+		refuse(refusal(stateTooManyConnections, "there are %d clients, which is the most for one node; ask another node", maxSessions))
 		return
 	}
 	defer s.sessions.Add(-1)

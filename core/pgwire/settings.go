@@ -75,7 +75,7 @@ var defaults = map[string]string{
 	"lc_ctype":                      "C",
 	"lc_monetary":                   "C",
 	"client_min_messages":           "notice",
-	"max_connections":               strconv.Itoa(MaxSessions),
+	"max_connections":               strconv.Itoa(maxSessions),
 	"max_index_keys":                "32",
 	"block_size":                    "8192",
 	"ssl":                           "on",

@@ -14,8 +14,8 @@ import (
 // so can have its own type and scale. In this file, the names of a reading are its values in the columns that some When
 // refers to.
 
-// MaxNewNames is how many names without a column a Decoder remembers. The readings of all are counted.
-const MaxNewNames = 1000
+// maxNewNames is how many names without a column a Decoder remembers. The readings of all are counted.
+const maxNewNames = 1000
 
 // NewName is a name that a reading had, and that no When of its topic matches.
 type NewName struct {
@@ -122,7 +122,7 @@ func (d *Decoder) noteName(m *mapping) {
 	of := JoinNames(columns)
 	d.report.fault(m.Stream, of, NoColumn, "no column has a when for "+name)
 
-	if len(d.newNames) < MaxNewNames && !slices.ContainsFunc(d.newNames, func(o NewName) bool { return o.Name == name }) {
+	if len(d.newNames) < maxNewNames && !slices.ContainsFunc(d.newNames, func(o NewName) bool { return o.Name == name }) {
 		d.newNames = append(d.newNames, NewName{of, name, printable([]byte(d.msg.Topic), maxTopic)})
 	}
 }

@@ -39,10 +39,10 @@ func TestNamesWithoutAColumn(t *testing.T) {
 	if have := d.NewNames(); !slices.Equal(have, []NewName{{"reg/unit", "1/kW", "plc/a"}}) {
 		t.Errorf("new are %v", have)
 	}
-	for n := range MaxNewNames + 5 {
+	for n := range maxNewNames + 5 {
 		send(fmt.Sprintf(`{"reg":%d,"v":1}`, 100+n))
 	}
-	if faults := d.Faults(0); len(d.NewNames()) != MaxNewNames || faults[0].Reason != NoColumn || faults[0].Count != MaxNewNames+7 {
+	if faults := d.Faults(0); len(d.NewNames()) != maxNewNames || faults[0].Reason != NoColumn || faults[0].Count != maxNewNames+7 {
 		t.Errorf("%d names, %+v", len(d.NewNames()), faults)
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"signalbox/internal/textfile"
 )
 
-// MaxMessageLine is the maximum length of a line in a message file, in bytes.
-const MaxMessageLine = 4 << 20
+// maxMessageLine is the maximum length of a line in a message file, in bytes.
+const maxMessageLine = 4 << 20
 
 // Message is a message exactly as a broker delivered it.
 type Message struct {
@@ -220,13 +220,13 @@ func readArray(r io.Reader, yield func(Message, error) bool) {
 	for n := 1; err == nil && dec.More(); n++ {
 		var element json.RawMessage
 		var m Message
-		if err = dec.Decode(&element); err == nil && len(element) <= MaxMessageLine {
+		if err = dec.Decode(&element); err == nil && len(element) <= maxMessageLine {
 			m, _, err = parseMessage(element)
 		}
 		if err != nil {
 			err = fmt.Errorf("message %d: %w", n, err)
-		} else if len(element) > MaxMessageLine {
-			tooLong := fmt.Errorf("message %d of the array is longer than %d MiB (MaxMessageLine)", n, MaxMessageLine>>20)
+		} else if len(element) > maxMessageLine {
+			tooLong := fmt.Errorf("message %d of the array is longer than %d MiB (MaxMessageLine)", n, maxMessageLine>>20)
 			if !yield(m, &LineError{n, tooLong}) {
 				return
 			}
@@ -275,7 +275,7 @@ func (in *messageReader) next() (m Message, err error) {
 			return m, err
 		}
 		m.Payload = append(append(m.Payload, '\n'), next...)
-		if len(m.Payload) > MaxMessageLine {
+		if len(m.Payload) > maxMessageLine {
 			return m, errors.New("truncated payload")
 		}
 		more = unfinished(m.Payload)
@@ -283,7 +283,7 @@ func (in *messageReader) next() (m Message, err error) {
 	return m, err
 }
 
-// line returns the next line without its terminator. It skips a line that exceeds MaxMessageLine, and returns an error
+// line returns the next line without its terminator. It skips a line that exceeds maxMessageLine, and returns an error
 // for it.
 func (in *messageReader) line() (text []byte, err error) {
 	in.n++
@@ -291,7 +291,7 @@ func (in *messageReader) line() (text []byte, err error) {
 	for {
 		part, err := in.ReadSlice('\n')
 		size += len(part)
-		if size <= MaxMessageLine {
+		if size <= maxMessageLine {
 			text = append(text, part...)
 		}
 
@@ -300,8 +300,8 @@ func (in *messageReader) line() (text []byte, err error) {
 			continue
 		case err != nil && !errors.Is(err, io.EOF):
 			in.readErr = err
-		case size > MaxMessageLine:
-			return nil, fmt.Errorf("longer than %d MiB (MaxMessageLine)", MaxMessageLine>>20)
+		case size > maxMessageLine:
+			return nil, fmt.Errorf("longer than %d MiB (MaxMessageLine)", maxMessageLine>>20)
 		}
 		return bytes.TrimRight(text, "\r\n"), err
 	}

@@ -83,7 +83,7 @@ next 1
 	if len(list) != 2 || string(list[0].Payload) != `{"t":1}` || list[1].Topic != "b" {
 		t.Errorf("of an array: %+v", list)
 	}
-	for _, text := range []string{"", "\n\n", `[{"a":1}]`, "novalue\n", `{"a":1}`, strings.Repeat("x", MaxMessageLine+1)} {
+	for _, text := range []string{"", "\n\n", `[{"a":1}]`, "novalue\n", `{"a":1}`, strings.Repeat("x", maxMessageLine+1)} {
 		for m, err := range Messages(strings.NewReader(text)) {
 			if err == nil {
 				t.Errorf("%.20q was read: %+v", text, m)
@@ -102,7 +102,7 @@ func TestAKilledRecording(t *testing.T) {
 		line("a") + "\n" + line("b")[:50] + line("c") + "\n" + line("d"):            "a !2 c d",
 		line("a") + "\n" + line("K\xfcche") + "\n" + line("b"):                      "a !2 b",
 		line("a") + "\nnovalue\n" + line("b"):                                       "a !2 b",
-		line("a") + "\n" + strings.Repeat("x", MaxMessageLine+1) + "\n" + line("b"): "a !2 b",
+		line("a") + "\n" + strings.Repeat("x", maxMessageLine+1) + "\n" + line("b"): "a !2 b",
 	} {
 		var got []string
 		for m, err := range Messages(strings.NewReader(text)) {
@@ -157,7 +157,7 @@ func TestRecordFieldsSurviveAFile(t *testing.T) {
 
 // An oversized element of an array is reported and skipped, like an oversized line.
 func TestOversizedArrayElementIsReported(t *testing.T) {
-	file := `[{"topic":"a"},{"topic":"b","payload":"` + strings.Repeat("x", MaxMessageLine) + `"},{"topic":"c"}]`
+	file := `[{"topic":"a"},{"topic":"b","payload":"` + strings.Repeat("x", maxMessageLine) + `"},{"topic":"c"}]`
 	var got []string
 	for m, err := range Messages(strings.NewReader(file)) {
 		var skipped *LineError

@@ -54,9 +54,9 @@ func (q *Queue) Accept(ctx context.Context, l net.Listener, take func(context.Co
 	}
 }
 
-// Together calls read concurrently for each name. When one call returns, it cancels the others. It waits for all of
+// together calls read concurrently for each name. When one call returns, it cancels the others. It waits for all of
 // them, and returns the first error.
-func Together(ctx context.Context, names []string, read func(ctx context.Context, name string) error) (first error) {
+func together(ctx context.Context, names []string, read func(ctx context.Context, name string) error) (first error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 

@@ -11,7 +11,7 @@ import (
 // These are the default limits of a Queue. When it is full, its source waits or refuses messages.
 const (
 	MaxQueueBytes    = 16 << 20
-	MaxQueueMessages = 1 << 16
+	maxQueueMessages = 1 << 16
 )
 
 // Queue holds messages between the goroutine that reads them and the agent. A source embeds it.
@@ -43,10 +43,10 @@ func NewQueue(name string) *Queue {
 	return &Queue{
 		Name:     name,
 		Bytes:    MaxQueueBytes,
-		Messages: MaxQueueMessages,
+		Messages: maxQueueMessages,
 		ready:    make(chan struct{}, 1),
 		status:   Status{Name: name},
-		notReady: ErrConnecting.Error(),
+		notReady: errConnecting.Error(),
 		parts:    map[string]*part{},
 		failures: map[string]error{},
 	}

@@ -19,7 +19,7 @@ const (
 	firstPause   = 250 * time.Millisecond
 	hastyPause   = time.Second     // the maximum for a Hasty queue
 	missingPause = 3 * time.Second // the maximum for a missing topic, which must be found soon because windows do not wait for it
-	MaxPause     = 30 * time.Second
+	maxPause     = 30 * time.Second
 )
 
 // ErrNever marks a permanent error, which retrying cannot fix.
@@ -28,8 +28,8 @@ var ErrNever = errors.New("this cannot work")
 // ErrMissing marks a topic that the server says does not exist. It has no messages, so it holds no watermark back.
 var ErrMissing = errors.New("not found")
 
-// ErrConnecting is the state of a source or topic before its first attempt has ended.
-var ErrConnecting = errors.New("not connected yet")
+// errConnecting is the state of a source or topic before its first attempt has ended.
+var errConnecting = errors.New("not connected yet")
 
 // Later is an error with which the server asks for a delay. After is added to the pause before the next attempt.
 type Later struct {
@@ -59,11 +59,11 @@ func (q *Queue) Keep(ctx context.Context, log *slog.Logger, connect func(context
 func (q *Queue) KeepEach(ctx context.Context, log *slog.Logger, topics []string, read func(context.Context, string) error) error {
 	topics = slices.Compact(slices.Sorted(slices.Values(topics)))
 	for _, topic := range topics {
-		q.Failing(topic, ErrConnecting)
+		q.Failing(topic, errConnecting)
 	}
 	q.Up()
 
-	return Together(ctx, topics, func(ctx context.Context, topic string) error {
+	return together(ctx, topics, func(ctx context.Context, topic string) error {
 		return q.retry(ctx, log.With("topic", topic),
 			func(ctx context.Context) error { return read(ctx, topic) },
 			func(err error) bool { return q.Failing(topic, err) == nil })
@@ -122,5 +122,5 @@ func (q *Queue) longestPause(err error) time.Duration {
 	case errors.Is(err, ErrMissing):
 		return missingPause
 	}
-	return MaxPause
+	return maxPause
 }

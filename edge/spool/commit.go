@@ -220,7 +220,7 @@ func (s *Spool) removeSegments(free []*segment) {
 
 	lists.Sort(s.kept, func(a, b kept) int { return strings.Compare(a.name, b.name) })
 	s.segments = slices.DeleteFunc(slices.Clone(s.segments), func(seg *segment) bool { return slices.Contains(free, seg) })
-	s.consumed = s.consumed.Forget(s.segments[0].first)
+	s.consumed = s.consumed.forget(s.segments[0].first)
 
 	s.trimming = false
 	s.evictKept(0)

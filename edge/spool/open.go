@@ -355,7 +355,7 @@ func (s *Spool) reportDamage(cp checkpoint, cpAt uint64) {
 	for _, d := range s.damages {
 		waits := slices.ContainsFunc(cp.waiting, func(p waitingBatch) bool { return p.number == d.from })
 		acknowledged := d.batch && d.from < cpAt && !waits
-		if d.readings == 0 || s.consumed.HasAll(Range{d.from, d.to - 1}) || acknowledged {
+		if d.readings == 0 || s.consumed.hasAll(Range{d.from, d.to - 1}) || acknowledged {
 			continue
 		}
 

@@ -40,15 +40,15 @@ func (s Ranges) Has(n uint64) bool {
 	return i < len(s) && s[i].From <= n
 }
 
-// Forget removes the ranges that lie entirely below n.
-func (s Ranges) Forget(n uint64) Ranges {
+// forget removes the ranges that lie entirely below n.
+func (s Ranges) forget(n uint64) Ranges {
 	for len(s) > 0 && s[0].To < n {
 		s = s[1:]
 	}
 	return slices.Clip(s)
 }
 
-// HasAll reports whether every number of r is in the set.
-func (s Ranges) HasAll(r Range) bool {
+// hasAll reports whether every number of r is in the set.
+func (s Ranges) hasAll(r Range) bool {
 	return slices.ContainsFunc(s, func(x Range) bool { return x.From <= r.From && r.To <= x.To })
 }

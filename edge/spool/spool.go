@@ -28,8 +28,8 @@ var (
 	ErrGone = errors.New("spool: record is gone")
 	// ErrFailed wraps the first failed fsync or write. No guarantee holds after it, and the process must restart.
 	ErrFailed = errors.New("spool: failed")
-	// ErrClosed means that Close was called.
-	ErrClosed = errors.New("spool: closed")
+	// errClosed means that Close was called.
+	errClosed = errors.New("spool: closed")
 )
 
 // Policy says what happens when the quota is used up.
@@ -473,7 +473,7 @@ func (s *Spool) Err() error {
 
 func (s *Spool) usable() error {
 	if s.closed {
-		return ErrClosed
+		return errClosed
 	}
 	return s.failed
 }

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// MaxBoots bounds the boots that are remembered. Readings of older ones keep their provisional times.
-	MaxBoots = 1024
+	// maxBoots bounds the boots that are remembered. Readings of older ones keep their provisional times.
+	maxBoots = 1024
 
 	minStep     = 3 * int64(time.Second)      // a smaller change of the gateway's clock is drift
 	maxDoubt    = int64(time.Second)          // if the core's time is more uncertain than this, it is asked again
@@ -66,7 +66,7 @@ func Extend(boots []Boot, basis Basis, at int64) []Boot {
 func Start(earlier []Boot, id uint32, gateway int64) *Clock {
 	earlier = slices.DeleteFunc(slices.Clone(earlier), func(b Boot) bool { return b.Core == 0 && b.Length == 0 })
 	c := &Clock{boot: Boot{ID: id, Initial: gateway, Gateway: gateway}, observed: gateway}
-	c.earlier = earlier[max(0, len(earlier)+1-MaxBoots):]
+	c.earlier = earlier[max(0, len(earlier)+1-maxBoots):]
 
 	for _, b := range earlier {
 		if b.Core != 0 {

@@ -7,9 +7,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// ErrCorrupt is wrapped by every error of a decoder of this package: the bytes
+// errCorrupt is wrapped by every error of a decoder of this package: the bytes
 // are not what an encoder of this package wrote, or exceed a bound.
-var ErrCorrupt = errors.New("wire: corrupt")
+var errCorrupt = errors.New("wire: corrupt")
 
 // Batch is a sealed batch without its BatchID. Its canonical bytes, called the body, are what is hashed, spooled, sent
 // and replicated. The ID travels beside the body, so that a batch keeps its hash when a new epoch gives it a new ID.
@@ -41,7 +41,7 @@ const batchVersion = 1
 const (
 	MaxFrontiers  = MaxFramesPerBatch // frontiers in a batch or a heartbeat
 	MaxGaps       = 64                // gaps in a batch
-	MaxBatchCells = MaxFrameCells     // decoded values of all frames, as FrameInfo.Cells weighs them
+	MaxBatchCells = maxFrameCells     // decoded values of all frames, as FrameInfo.Cells weighs them
 )
 
 // LaneOf returns the lane of a canonical body without reading the rest.
@@ -135,7 +135,7 @@ func (d *Decoder) Batch(body []byte) (b *Batch, rows int, err error) {
 func (d *Decoder) BatchInto(body []byte, b *Batch) (rows int, err error) {
 	if len(body) > MaxBatchBytes {
 		return 0, fmt.Errorf("%w: batch of %d bytes, at most %d are allowed",
-			ErrCorrupt, len(body), MaxBatchBytes)
+			errCorrupt, len(body), MaxBatchBytes)
 	}
 
 	defer d.release()
@@ -154,7 +154,7 @@ func (d *Decoder) BatchInto(body []byte, b *Batch) (rows int, err error) {
 		rows += info.Rows
 		cells += info.Cells
 		if cells > MaxBatchCells {
-			return 0, fmt.Errorf("%w: batch with more than %d values in its frames", ErrCorrupt, MaxBatchCells)
+			return 0, fmt.Errorf("%w: batch with more than %d values in its frames", errCorrupt, MaxBatchCells)
 		}
 	}
 	return rows, nil

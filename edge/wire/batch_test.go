@@ -67,7 +67,7 @@ func TestBatchRoundTrip(t *testing.T) {
 		t.Fatalf("%v\n got %+v\nwant %+v", err, got, b)
 	}
 	for i := range body {
-		if _, err := DecodeBatch(body[:i]); !errors.Is(err, ErrCorrupt) {
+		if _, err := DecodeBatch(body[:i]); !errors.Is(err, errCorrupt) {
 			t.Fatalf("cut at %d: %v", i, err)
 		}
 	}
@@ -93,7 +93,7 @@ func TestMessagesRoundTrip(t *testing.T) {
 		}
 		if _, batch := m.(*BatchMessage); !batch {
 			for i := range raw {
-				if _, err := DecodeMessage(raw[:i]); !errors.Is(err, ErrCorrupt) {
+				if _, err := DecodeMessage(raw[:i]); !errors.Is(err, errCorrupt) {
 					t.Fatalf("%T cut at %d: %v", m, i, err)
 				}
 			}
@@ -139,7 +139,7 @@ func TestTransportCoding(t *testing.T) {
 	}
 	// 11 bytes repeated would pass a ratio of 100: then it travels plain rather than be refused.
 	m := c.Pack(1, 2, HashBody(easy), easy)
-	if m.Coding == Zstd && len(easy) > MaxCompressionRatio*len(m.Payload) {
+	if m.Coding == Zstd && len(easy) > maxCompressionRatio*len(m.Payload) {
 		t.Error("packed above the ratio a decoder takes")
 	}
 	bomb := make([]byte, MaxBatchBytes)
@@ -153,7 +153,7 @@ func TestTransportCoding(t *testing.T) {
 		"too large":    {Coding: Plain, Size: MaxBatchBytes + 1},
 		"other coding": {Coding: 9, Size: 1, Payload: []byte{1}},
 	} {
-		if _, err := c.Body(m); !errors.Is(err, ErrCorrupt) {
+		if _, err := c.Body(m); !errors.Is(err, errCorrupt) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -166,7 +166,7 @@ func FuzzMessage(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		m, err := DecodeMessage(raw)
 		if err != nil {
-			if !errors.Is(err, ErrCorrupt) {
+			if !errors.Is(err, errCorrupt) {
 				t.Fatal(err)
 			}
 			return
@@ -186,7 +186,7 @@ func FuzzBatch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		b, err := DecodeBatch(raw)
 		if err != nil {
-			if !errors.Is(err, ErrCorrupt) {
+			if !errors.Is(err, errCorrupt) {
 				t.Fatal(err)
 			}
 			return

@@ -55,7 +55,7 @@ func (c *Coder) Pack(epoch, seq uint64, hash Hash, body []byte) *BatchMessage {
 	}
 
 	packed := c.enc.EncodeAll(body, nil)
-	if len(packed) <= len(body)-len(body)/minSaving && len(packed)*MaxCompressionRatio >= len(body) {
+	if len(packed) <= len(body)-len(body)/minSaving && len(packed)*maxCompressionRatio >= len(body) {
 		m.Coding = Zstd
 		m.Payload = packed
 	}
@@ -63,16 +63,16 @@ func (c *Coder) Pack(epoch, seq uint64, hash Hash, body []byte) *BatchMessage {
 }
 
 // Body undoes the transport coding and checks size, ratio and hash. The result
-// may alias m.Payload. Every error wraps ErrCorrupt.
+// may alias m.Payload. Every error wraps errCorrupt.
 func (c *Coder) Body(m *BatchMessage) ([]byte, error) {
 	body, err := c.unpack(m)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w batch %d: %w", ErrCorrupt, m.Seq, err)
+		return nil, fmt.Errorf("%w batch %d: %w", errCorrupt, m.Seq, err)
 	case len(body) != int(m.Size):
-		return nil, fmt.Errorf("%w batch %d: %d bytes, %d were announced", ErrCorrupt, m.Seq, len(body), m.Size)
+		return nil, fmt.Errorf("%w batch %d: %d bytes, %d were announced", errCorrupt, m.Seq, len(body), m.Size)
 	case HashBody(body) != m.Hash:
-		return nil, fmt.Errorf("%w batch %d: hash of the body differs from the announced one", ErrCorrupt, m.Seq)
+		return nil, fmt.Errorf("%w batch %d: hash of the body differs from the announced one", errCorrupt, m.Seq)
 	}
 	return body, nil
 }
@@ -85,8 +85,8 @@ func (c *Coder) unpack(m *BatchMessage) ([]byte, error) {
 		return m.Payload, nil
 	case m.Coding != Zstd:
 		return nil, fmt.Errorf("unknown transport coding %d", m.Coding)
-	case uint64(m.Size) > uint64(len(m.Payload))*MaxCompressionRatio:
-		return nil, fmt.Errorf("%d bytes announced from %d, the ratio is above %d", m.Size, len(m.Payload), MaxCompressionRatio)
+	case uint64(m.Size) > uint64(len(m.Payload))*maxCompressionRatio:
+		return nil, fmt.Errorf("%d bytes announced from %d, the ratio is above %d", m.Size, len(m.Payload), maxCompressionRatio)
 	}
 	// The announced size bounds the output; the decoder's own limit holds against a lying header.
 	return c.dec.DecodeAll(m.Payload, make([]byte, 0, m.Size))

@@ -17,12 +17,12 @@ import (
 //
 // They expand to a message. Its kind may be kindShortBatch.
 const (
-	// MaxCompactBytes is the largest body or message that is compacted. In a larger one, the schema's size does not
+	// maxCompactBytes is the largest body or message that is compacted. In a larger one, the schema's size does not
 	// matter.
-	MaxCompactBytes = 2 << 10
+	maxCompactBytes = 2 << 10
 
 	compactWindow = 4 << 10              // how far back a match may reach
-	maxExpanded   = MaxCompactBytes + 64 // leaves room for the header of a batch message
+	maxExpanded   = maxCompactBytes + 64 // leaves room for the header of a batch message
 	newDistance   = 0x80                 // bit 7 of a token
 	moreLiterals  = 7                    // the token's number of literals, with all bits set
 	moreMatch     = 15                   // the token's match length, with all bits set
@@ -73,7 +73,7 @@ type Compactor struct {
 
 // Pack is like Coder.Pack, but leaves a small body uncompressed, because Append compresses it better.
 func (c *Compactor) Pack(coder *Coder, epoch, seq uint64, hash Hash, body []byte) *BatchMessage {
-	if c == nil || len(body) > MaxCompactBytes {
+	if c == nil || len(body) > maxCompactBytes {
 		return coder.Pack(epoch, seq, hash, body)
 	}
 	return &BatchMessage{Epoch: epoch, Seq: seq, Hash: hash, Size: uint32(len(body)), Payload: body}
@@ -87,11 +87,11 @@ func (c *Compactor) Append(dst []byte, m Message) []byte {
 
 	switch m := m.(type) {
 	case *BatchMessage:
-		if m.Coding == Plain && len(m.Payload) <= MaxCompactBytes {
+		if m.Coding == Plain && len(m.Payload) <= maxCompactBytes {
 			return c.compress(dst, append(AppendMessage(nil, shortBatch{m}), m.Hash[:shortHashBytes]...))
 		}
 	case *Heartbeat, *Report:
-		if raw := AppendMessage(nil, m); len(raw) <= MaxCompactBytes {
+		if raw := AppendMessage(nil, m); len(raw) <= maxCompactBytes {
 			return c.compress(dst, raw)
 		}
 	}
@@ -201,7 +201,7 @@ func (e *Expander) Decode(src []byte) (Message, error) {
 
 	m.Size, m.Hash = uint32(len(m.Payload)), HashBody(m.Payload)
 	if !bytes.HasPrefix(m.Hash[:], raw[end:]) {
-		return nil, fmt.Errorf("%w batch %d: hash of the body differs from the announced one", ErrCorrupt, m.Seq)
+		return nil, fmt.Errorf("%w batch %d: hash of the body differs from the announced one", errCorrupt, m.Seq)
 	}
 	return m, nil
 }

@@ -19,7 +19,7 @@ func compactBatch(seq uint64, body []byte) *BatchMessage {
 func TestCompactMessagesExpandToTheOriginal(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var bodies [][]byte
-	for _, size := range []int{1, 3, 90, 120, 600, MaxCompactBytes - 1, MaxCompactBytes + 1} {
+	for _, size := range []int{1, 3, 90, 120, 600, maxCompactBytes - 1, maxCompactBytes + 1} {
 		bodies = append(bodies, make([]byte, size))
 	}
 	var c Compactor
@@ -67,7 +67,7 @@ func TestDamagedCompactMessagesAreRefused(t *testing.T) {
 		"nested":           {kindCompact, 0x10, kindCompact},
 		"wrong hash":       new(Compactor).Append(nil, wrongHash),
 	} {
-		if m, err := new(Expander).Decode(raw); !errors.Is(err, ErrCorrupt) {
+		if m, err := new(Expander).Decode(raw); !errors.Is(err, errCorrupt) {
 			t.Errorf("%s: %+v, %v", name, m, err)
 		}
 	}

@@ -68,13 +68,13 @@ type DecodeOptions struct {
 	Reuse *column.Batch
 }
 
-// DecodeFrame reads a frame into a new batch. Any input gives either a batch or an error that wraps ErrCorrupt.
+// DecodeFrame reads a frame into a new batch. Any input gives either a batch or an error that wraps errCorrupt.
 func DecodeFrame(src []byte, opt DecodeOptions) (*column.Batch, error) {
 	var d Decoder
 	return d.Decode(src, opt)
 }
 
-// Decode reads a frame. Any input gives either a batch or an error that wraps ErrCorrupt. After an error, the content
+// Decode reads a frame. Any input gives either a batch or an error that wraps errCorrupt. After an error, the content
 // of opt.Reuse is undefined.
 func (d *Decoder) Decode(src []byte, opt DecodeOptions) (*column.Batch, error) {
 	if d.crc == nil {
@@ -511,7 +511,7 @@ func nestedValues(r *reader, c *column.Column, rows int, head byte) {
 		r.fail("head byte %#x of a nested column", head)
 	}
 
-	left := MaxNested
+	left := maxNested
 	f := Fields{in: r}
 	for i := range rows {
 		c.Any[i] = column.NullDatum

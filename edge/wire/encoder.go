@@ -72,9 +72,9 @@ func checkBatch(b *column.Batch) error {
 		return fmt.Errorf("wire: batch of %s has %d columns, its schema %d", b.Schema.Name, len(b.Cols), len(b.Schema.Fields))
 	case b.Len > MaxFrameRows:
 		return fmt.Errorf("wire: batch of %s has %d rows, at most %d are allowed in a frame", b.Schema.Name, b.Len, MaxFrameRows)
-	case b.Len*cellWeight(b.Schema) > MaxFrameCells:
+	case b.Len*cellWeight(b.Schema) > maxFrameCells:
 		return fmt.Errorf("wire: batch of %s has %d rows of %d columns, at most %d values are allowed in a frame",
-			b.Schema.Name, b.Len, len(b.Cols), MaxFrameCells)
+			b.Schema.Name, b.Len, len(b.Cols), maxFrameCells)
 	}
 
 	if t := b.Schema.Time; t >= 0 && t < len(b.Schema.Fields) && !isTime(b.Schema.Fields[t].Type.Kind) {
@@ -270,7 +270,7 @@ func (e *Encoder) decimals(dst []byte, at int, c *column.Column, rows int) []byt
 }
 
 func (e *Encoder) nested(dst []byte, c *column.Column, rows int) ([]byte, error) {
-	left := MaxNested
+	left := maxNested
 	f := Fields{out: dst}
 	for i := range rows {
 		if c.IsNull(i) {

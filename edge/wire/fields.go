@@ -47,7 +47,7 @@ func ReadPart(src []byte, what string, x Record) (rest []byte, err error) {
 	return src[r.off:], r.err
 }
 
-// ReadRecord fills x from all of src, which slices of x may alias. Errors wrap ErrCorrupt, and call the input what.
+// ReadRecord fills x from all of src, which slices of x may alias. Errors wrap errCorrupt, and call the input what.
 func ReadRecord(src []byte, what string, x Record) error {
 	r := reader{b: src, what: what}
 	x.Fields(&Fields{in: &r})

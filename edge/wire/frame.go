@@ -31,10 +31,10 @@ const smallFrame = 64
 
 // Bounds of a frame beside those in wire.go.
 const (
-	MaxFrameCells = 1 << 21             // rows × columns, 16 MiB decoded; boxed values weigh more (cellWeight)
-	MaxTypeDepth  = 8                   // nesting of ARRAY, STRUCT and MAP
-	MaxTypes      = 4 * MaxFrameColumns // columns and members of their types in a frame
-	MaxNested     = 1 << 17             // boxed values in the nested columns of a frame
+	maxFrameCells = 1 << 21             // rows × columns, 16 MiB decoded; boxed values weigh more (cellWeight)
+	maxTypeDepth  = 8                   // nesting of ARRAY, STRUCT and MAP
+	maxTypes      = 4 * MaxFrameColumns // columns and members of their types in a frame
+	maxNested     = 1 << 17             // boxed values in the nested columns of a frame
 )
 
 func crcTable() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) } // the standard library keeps one instance
@@ -44,7 +44,7 @@ type FrameInfo struct {
 	Stream string
 	Rows   int
 	Cols   int
-	Cells  int // rows × columns, weighted by the size of a decoded value; at most MaxFrameCells
+	Cells  int // rows × columns, weighted by the size of a decoded value; at most maxFrameCells
 }
 
 // Info reads the header of a frame. It decodes no values and does not check the CRC.
@@ -103,8 +103,8 @@ func (r *reader) frameStart() (rows int) {
 }
 
 func (r *reader) checkCells(rows int, s *column.Schema, weight int) {
-	if rows*weight > MaxFrameCells {
-		r.fail("%d rows of %d columns, at most %d values are allowed", rows, len(s.Fields), MaxFrameCells)
+	if rows*weight > maxFrameCells {
+		r.fail("%d rows of %d columns, at most %d values are allowed", rows, len(s.Fields), maxFrameCells)
 	}
 }
 
@@ -175,8 +175,8 @@ func (f *Fields) typ(t *column.Type, depth int) {
 	if f.in != nil {
 		f.in.types++
 	}
-	if depth > MaxTypeDepth || (f.in != nil && f.in.types > MaxTypes) {
-		f.Fail("type nested deeper than %d, or more than %d types", MaxTypeDepth, MaxTypes)
+	if depth > maxTypeDepth || (f.in != nil && f.in.types > maxTypes) {
+		f.Fail("type nested deeper than %d, or more than %d types", maxTypeDepth, maxTypes)
 		return
 	}
 

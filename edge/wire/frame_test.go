@@ -379,10 +379,10 @@ func TestEveryDamagedByteIsFound(t *testing.T) {
 	for i := range f {
 		g := append([]byte(nil), f...)
 		g[i] ^= 1 << (i % 8)
-		if _, err := DecodeFrame(g, DecodeOptions{}); !errors.Is(err, ErrCorrupt) {
+		if _, err := DecodeFrame(g, DecodeOptions{}); !errors.Is(err, errCorrupt) {
 			t.Fatalf("byte %d flipped: %v", i, err)
 		}
-		if _, err := DecodeFrame(f[:i], DecodeOptions{}); !errors.Is(err, ErrCorrupt) {
+		if _, err := DecodeFrame(f[:i], DecodeOptions{}); !errors.Is(err, errCorrupt) {
 			t.Fatalf("cut at %d: %v", i, err)
 		}
 	}
@@ -406,7 +406,7 @@ func TestConstantColumnsAreNotABomb(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := DecodeFrame(seal(head), DecodeOptions{}); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "values are allowed") {
+	if _, err := DecodeFrame(seal(head), DecodeOptions{}); !errors.Is(err, errCorrupt) || !strings.Contains(err.Error(), "values are allowed") {
 		t.Errorf("decoded: %v", err)
 	}
 }

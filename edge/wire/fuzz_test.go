@@ -26,7 +26,7 @@ func FuzzFrame(f *testing.F) {
 		src := seal(raw)
 		b, err := DecodeFrame(src, DecodeOptions{})
 		if err != nil {
-			if !errors.Is(err, ErrCorrupt) {
+			if !errors.Is(err, errCorrupt) {
 				t.Fatal(err)
 			}
 			return

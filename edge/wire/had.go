@@ -12,8 +12,8 @@ type Name struct{ Epoch, Seq uint64 }
 // Span is a run of batches of one epoch, both ends included.
 type Span struct{ Epoch, From, To uint64 }
 
-// MaxSpans bounds Had.Spans.
-const MaxSpans = 64
+// maxSpans bounds Had.Spans.
+const maxSpans = 64
 
 // Had is the set of an agent's batches that a core has applied, by their names.
 type Had struct {
@@ -28,7 +28,7 @@ func (h *Had) Has(n Name) bool {
 	})
 }
 
-// Add puts a span into the set, without modifying the old Spans slice. Beyond MaxSpans, it closes the oldest hole. That
+// Add puts a span into the set, without modifying the old Spans slice. Beyond maxSpans, it closes the oldest hole. That
 // is safe because agents resend in order, so the batches in that hole will not arrive any more.
 func (h *Had) Add(s Span) {
 	if s.From > s.To || s.Epoch < h.Before {
@@ -50,7 +50,7 @@ func (h *Had) Add(s Span) {
 	})
 	all = slices.Insert(all, i, s)
 
-	if len(all) > MaxSpans {
+	if len(all) > maxSpans {
 		if all[0].Epoch == all[1].Epoch {
 			all[1].From = all[0].From
 		} else {
@@ -64,5 +64,5 @@ func (h *Had) Add(s Span) {
 // Fields implements Record.
 func (h *Had) Fields(f *Fields) {
 	Uint(f, &h.Before)
-	List(f, &h.Spans, MaxSpans+1, "spans", func(s *Span) { Uint(f, &s.Epoch, &s.From, &s.To) })
+	List(f, &h.Spans, maxSpans+1, "spans", func(s *Span) { Uint(f, &s.Epoch, &s.From, &s.To) })
 }

@@ -20,13 +20,13 @@ func TestHadAgreesWithAPlainSet(t *testing.T) {
 				plain[Name{s.Epoch, seq}] = true
 			}
 		}
-		if len(h.Spans) > MaxSpans {
+		if len(h.Spans) > maxSpans {
 			t.Fatalf("seed %d: %d spans", seed, len(h.Spans))
 		}
 		for epoch := range uint64(6) {
 			for seq := range uint64(210) {
 				n := Name{epoch, seq}
-				if has := h.Has(n); has != plain[n] && (plain[n] || runs <= MaxSpans) {
+				if has := h.Has(n); has != plain[n] && (plain[n] || runs <= maxSpans) {
 					t.Fatalf("seed %d: %+v: %t, want %t", seed, n, has, plain[n])
 				}
 			}

@@ -9,11 +9,11 @@ import (
 // Protocol is the version of the link protocol. Raise it with any change to a field of a message, batch or frame.
 // TestMessagesRoundTrip fails until you do.
 //
-// Agents cannot all be updated on one day. A core must therefore keep reading every protocol from FirstProtocol on, and
+// Agents cannot all be updated on one day. A core must therefore keep reading every protocol from firstProtocol on, and
 // an agent that is turned away with GoodbyeProtocol must fall back to the previous one. For that to work, Goodbye and
 // the first two fields of Hello never change.
 const (
-	FirstProtocol = 2 // of the first release
+	firstProtocol = 2 // of the first release
 	Protocol      = 2
 )
 
@@ -22,7 +22,7 @@ const (
 func Misfit(agent string, protocol uint32) string {
 	agent = text.Visible(agent)
 	switch {
-	case protocol < FirstProtocol:
+	case protocol < firstProtocol:
 		return fmt.Sprintf(
 			"the program of agent %s is too old for this core: update signalbox-edge there. Its readings wait until then", agent)
 	case protocol > Protocol:
@@ -287,12 +287,12 @@ func AppendMessage(dst []byte, m Message) []byte { return AppendRecord(append(ds
 // DecodeMessage reads one message. A BatchMessage's payload aliases src.
 func DecodeMessage(src []byte) (Message, error) {
 	if len(src) == 0 || len(src) > MaxMessageBytes {
-		return nil, fmt.Errorf("%w: message of %d bytes, 1 to %d are allowed", ErrCorrupt, len(src), MaxMessageBytes)
+		return nil, fmt.Errorf("%w: message of %d bytes, 1 to %d are allowed", errCorrupt, len(src), MaxMessageBytes)
 	}
 
 	fresh := messages[src[0]]
 	if fresh == nil {
-		return nil, fmt.Errorf("%w message: unknown kind %d", ErrCorrupt, src[0])
+		return nil, fmt.Errorf("%w message: unknown kind %d", errCorrupt, src[0])
 	}
 	m := fresh()
 	if err := ReadRecord(src[1:], "message", m); err != nil {

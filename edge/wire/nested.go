@@ -10,11 +10,11 @@ import (
 
 // datum passes a value of a nested column (ARRAY, STRUCT or MAP), or one of its members. A NULL flag comes first, and
 // then the value unless it is NULL. Such columns are rare at the edge. left is how many more values are allowed, see
-// MaxNested.
+// maxNested.
 func (f *Fields) datum(t column.Type, d *column.Datum, left *int) {
 	*left--
 	if *left < 0 {
-		f.Fail("more than %d nested values in a frame", MaxNested)
+		f.Fail("more than %d nested values in a frame", maxNested)
 		return
 	}
 
@@ -71,7 +71,7 @@ func (f *Fields) real(k column.Kind, v *float64) {
 func (f *Fields) values(t column.Type, list *[]column.Datum, left *int) {
 	n := len(*list)
 	if t.Kind != column.Struct {
-		n = f.length(n, MaxNested, "members")
+		n = f.length(n, maxNested, "members")
 	} else if f.in != nil {
 		n = len(t.Fields)
 	}

@@ -13,12 +13,12 @@ type reader struct {
 	what string // names the input in errors
 	err  error
 
-	types int // how many types have been read, see MaxTypes
+	types int // how many types have been read, see maxTypes
 }
 
 func (r *reader) fail(format string, args ...any) {
 	if r.err == nil {
-		r.err = fmt.Errorf("%w %s at byte %d: %s", ErrCorrupt, r.what, r.off, fmt.Sprintf(format, args...))
+		r.err = fmt.Errorf("%w %s at byte %d: %s", errCorrupt, r.what, r.off, fmt.Sprintf(format, args...))
 	}
 }
 

@@ -42,7 +42,7 @@ const (
 	MaxBatchBytes       = 4 << 20  // a batch on the wire
 	MaxFrameRows        = 1 << 16  // rows in a frame
 	MaxFrameColumns     = 1 << 10  // columns in a frame
-	MaxCompressionRatio = 100      // decompressed : compressed
+	maxCompressionRatio = 100      // decompressed : compressed
 	MaxStringBytes      = 64 << 10 // one value
 	MaxNameBytes        = 256      // stream, column or agent name
 	MaxFramesPerBatch   = 256

@@ -68,11 +68,11 @@ type Transition struct {
 	Index uint64 `json:"-"`
 }
 
-// An alert starts to flap when it has fired FlapLimit times, each less than FlapCalm after the one before. It is calm
-// again when it has not changed for FlapCalm.
+// An alert starts to flap when it has fired FlapLimit times, each less than flapCalm after the one before. It is calm
+// again when it has not changed for flapCalm.
 const (
 	FlapLimit = alertstate.FlapLimit
-	FlapCalm  = alertstate.FlapCalm // µs
+	flapCalm  = alertstate.FlapCalm // µs
 )
 
 // Notifies reports whether a transition should cause a notification. A flapping alert notifies when it starts to flap,

@@ -27,7 +27,7 @@ func schemaOf() *column.Schema {
 	text := column.Of(column.String)
 	return &column.Schema{Name: "rows", Time: 1, Fields: []column.Field{{Name: "k", Type: text}, {Name: TimeColumn, Type: column.Of(column.Timestamp)},
 		{Name: CondColumn, Type: column.Of(column.Boolean)}, {Name: ResolveColumn, Type: column.Of(column.Boolean)},
-		{Name: ValueColumn, Type: text}, {Name: LimitColumn, Type: text}, {Name: "route", Type: text}}}
+		{Name: ValueColumn, Type: text}, {Name: limitColumn, Type: text}, {Name: "route", Type: text}}}
 }
 
 func datum(v tri) column.Datum {
@@ -570,7 +570,7 @@ func TestSelect(t *testing.T) {
 	for _, it := range q.Body.(*sql.Select).Items {
 		names = append(names, it.Alias)
 	}
-	if want := []string{"bus_id", "line no", TimeColumn, CondColumn, ResolveColumn, ValueColumn, LimitColumn, "k", "route"}; !slices.Equal(names, want) {
+	if want := []string{"bus_id", "line no", TimeColumn, CondColumn, ResolveColumn, ValueColumn, limitColumn, "k", "route"}; !slices.Equal(names, want) {
 		t.Fatalf("columns %q, want %q", names, want)
 	}
 }

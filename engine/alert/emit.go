@@ -71,7 +71,7 @@ func (a instance) correctEnd(tr Transition, at int64) {
 // transition builds a transition of the live alert or its past, without labels, and stores its reason in tx.
 func (a instance) transition(m *machine, tx *texts, c alertstate.Change, why string) Transition {
 	if c.Flaps > 0 && why == "" {
-		why = fmt.Sprintf("it flaps: it fired %d times, never %s apart", c.Flaps, formatDuration(FlapCalm))
+		why = fmt.Sprintf("it flaps: it fired %d times, never %s apart", c.Flaps, formatDuration(flapCalm))
 	}
 	if why == "" && c.From == pending && m.Unconfirmed() != 0 && c.To == firing {
 		why = whyUnconfirmed(m)

@@ -58,7 +58,7 @@ func (a instance) elapse() {
 	w := a.rule.timing
 	if a.Calming() {
 		times := a.Calm(&w)
-		a.report(a.At(), fmt.Sprintf("calm for %s, after it had fired %d times", formatDuration(FlapCalm), times))
+		a.report(a.At(), fmt.Sprintf("calm for %s, after it had fired %d times", formatDuration(flapCalm), times))
 		return
 	}
 

@@ -31,7 +31,7 @@ func columnOf(b *column.Batch, name string) *column.Column {
 func (r *ruleState) columns(b *column.Batch) ruleColumns {
 	find := func(name string) *column.Column { return columnOf(b, name) }
 	v := ruleColumns{time: find(TimeColumn), cond: find(CondColumn), resolve: find(ResolveColumn),
-		value: find(ValueColumn), limit: find(LimitColumn)}
+		value: find(ValueColumn), limit: find(limitColumn)}
 	for _, name := range r.def.by {
 		v.by = append(v.by, find(name))
 	}

@@ -40,7 +40,7 @@ type Rule struct {
 	// IncludeOverdue also alerts for the keys in history that had been silent for AbsentFor before the rule was applied.
 	IncludeOverdue bool
 
-	// Offline says what a pending alert does while its agent is offline: OfflineFire, OfflineWait, or "" to wait only
+	// Offline says what a pending alert does while its agent is offline: offlineFire, offlineWait, or "" to wait only
 	// for vehicles.
 	Offline string
 
@@ -50,8 +50,8 @@ type Rule struct {
 
 // The values of Rule.Offline.
 const (
-	OfflineFire = "fire" // fire as unconfirmed, a minute after the for duration
-	OfflineWait = "wait" // wait for the backlog, and do not count the time before a restart of the agent
+	offlineFire = "fire" // fire as unconfirmed, a minute after the for duration
+	offlineWait = "wait" // wait for the backlog, and do not count the time before a restart of the agent
 )
 
 // Level returns the lowest feature level at which every node can read the rule.
@@ -85,7 +85,7 @@ const (
 	CondColumn    = "$cond"
 	ResolveColumn = "$resolve"
 	ValueColumn   = "$value"
-	LimitColumn   = "$limit"
+	limitColumn   = "$limit"
 )
 
 // Select returns the stateless query over From whose rows Set.Observe takes, and the text of that query. It selects the
@@ -103,7 +103,7 @@ func Select(r Rule) (*sql.Query, string, error) {
 		switch e := &q.Body.(*sql.Select).Items[i]; {
 		case item.Alias == ValueColumn && value != nil:
 			e.Expr = value
-		case item.Alias == LimitColumn && limit != nil:
+		case item.Alias == limitColumn && limit != nil:
 			e.Expr = limit
 		}
 	}
@@ -116,7 +116,7 @@ func selectSQL(r Rule) string {
 		cmp.Or(r.Time, "time")+" AS "+sql.QuoteName(TimeColumn),
 		orNull(r.Expr, "(%s)", "BOOLEAN")+" AS "+sql.QuoteName(CondColumn),
 		orNull(r.Resolve, "(%s)", "BOOLEAN")+" AS "+sql.QuoteName(ResolveColumn),
-		"CAST(NULL AS STRING) AS "+sql.QuoteName(ValueColumn), "CAST(NULL AS STRING) AS "+sql.QuoteName(LimitColumn))
+		"CAST(NULL AS STRING) AS "+sql.QuoteName(ValueColumn), "CAST(NULL AS STRING) AS "+sql.QuoteName(limitColumn))
 	for _, c := range r.extraColumns() {
 		items = append(items, "CAST("+sql.QuoteName(c)+" AS STRING) AS "+sql.QuoteName(c))
 	}
@@ -203,8 +203,8 @@ func (r Rule) Validate() error {
 		return fmt.Errorf("%s: durations and limit must not be negative", name)
 	case r.IncludeOverdue && r.AbsentFor == 0:
 		return r.errorAt("include_overdue", errors.New("it needs absent_for: add that, or remove this key"))
-	case r.Offline != "" && r.Offline != OfflineFire && r.Offline != OfflineWait:
-		return r.errorAt("offline", fmt.Errorf("%q is not a value: write %s or %s", r.Offline, OfflineFire, OfflineWait))
+	case r.Offline != "" && r.Offline != offlineFire && r.Offline != offlineWait:
+		return r.errorAt("offline", fmt.Errorf("%q is not a value: write %s or %s", r.Offline, offlineFire, offlineWait))
 	}
 
 	if _, err := sql.ParseRelation(r.From); err != nil {

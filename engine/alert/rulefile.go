@@ -13,8 +13,8 @@ import (
 
 // Limits of a rule file.
 const (
-	MaxFileBytes = 1 << 20
-	MaxRules     = 10000 // in one file
+	maxFileBytes = 1 << 20
+	maxRules     = 10000 // in one file
 )
 
 // document is the top level of a YAML file: alert rules, and sections that other packages read. A field with a refuse
@@ -113,9 +113,9 @@ func (d *duration) UnmarshalText(text []byte) error {
 // that it finds, each as a *yamlfile.Error, and returns the rules that have no error.
 func ParseRules(yaml []byte, file string) ([]Rule, []error) {
 	f := &ruleFile{seen: map[[2]string]bool{}}
-	if len(yaml) > MaxFileBytes {
+	if len(yaml) > maxFileBytes {
 		return nil, []error{yamlfile.Position{File: file, Line: 1, Col: 1}.Errorf(
-			"the file has %d bytes, more than the limit MaxFileBytes = %d", len(yaml), MaxFileBytes)}
+			"the file has %d bytes, more than the limit MaxFileBytes = %d", len(yaml), maxFileBytes)}
 	}
 
 	docs, err := yamlfile.Parse(file, yaml)
@@ -220,8 +220,8 @@ func (f *ruleFile) rule(n *yamlfile.Node, g *group) {
 	f.seen[labeled] = true
 	f.seen[[2]string{r.Group, r.Name}] = true
 
-	if len(f.rules) >= MaxRules {
-		f.fail(n.Position, "the file has more than MaxRules = %d rules", MaxRules)
+	if len(f.rules) >= maxRules {
+		f.fail(n.Position, "the file has more than MaxRules = %d rules", maxRules)
 		return
 	}
 	f.rules = append(f.rules, r)

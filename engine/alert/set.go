@@ -10,13 +10,13 @@ import (
 	"signalbox/internal/lists"
 )
 
-// DefaultMaxKeys is how many keys a rule keeps state for.
-const DefaultMaxKeys = 1_000_000
+// defaultMaxKeys is how many keys a rule keeps state for.
+const defaultMaxKeys = 1_000_000
 
 // Options bound the state of a Set.
 type Options struct {
 	// MaxKeys is the maximum number of keys per rule. At the limit, the longest-silent keys that never had an alert are
-	// evicted. If there are none, new keys are not evaluated. Stats counts both cases. 0 means DefaultMaxKeys.
+	// evicted. If there are none, new keys are not evaluated. Stats counts both cases. 0 means defaultMaxKeys.
 	MaxKeys int
 
 	// MaxKeptBytes limits the last readings that are kept for re-evaluation when a rule changes. Beyond the limit, a
@@ -70,7 +70,7 @@ type Set struct {
 // NewSet compiles rules. The error names the rule that is wrong.
 func NewSet(rules []Rule, opt Options) (*Set, error) {
 	if opt.MaxKeys <= 0 {
-		opt.MaxKeys = DefaultMaxKeys
+		opt.MaxKeys = defaultMaxKeys
 	}
 	if opt.MaxKeptBytes <= 0 {
 		opt.MaxKeptBytes = DefaultMaxKeptBytes

@@ -21,7 +21,7 @@ import (
 
 // Limits of templates.
 const (
-	MaxTemplateBytes = 4 << 10 // the source of one label or annotation
+	maxTemplateBytes = 4 << 10 // the source of one label or annotation
 	MaxTextBytes     = 4 << 10 // its expanded text; the rest is cut off
 )
 
@@ -81,8 +81,8 @@ var undefined = regexp.MustCompile(`function "([^"]*)" not defined`)
 
 // compileTemplate parses the text of a label or annotation. It returns nil if the text contains no template action.
 func compileTemplate(text string) (*alerttemplate.Template, error) {
-	if len(text) > MaxTemplateBytes {
-		return nil, fmt.Errorf("the template has %d bytes, more than the limit MaxTemplateBytes = %d", len(text), MaxTemplateBytes)
+	if len(text) > maxTemplateBytes {
+		return nil, fmt.Errorf("the template has %d bytes, more than the limit MaxTemplateBytes = %d", len(text), maxTemplateBytes)
 	}
 	if !strings.Contains(text, "{{") {
 		return nil, nil // plain text: nothing to run

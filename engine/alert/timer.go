@@ -86,7 +86,7 @@ func (r *ruleState) waitsFor(agent string) bool {
 	case !r.features().Has(feature.UnconfirmedAlerts):
 		return true
 	case r.def.Offline != "":
-		return r.def.Offline == OfflineWait
+		return r.def.Offline == offlineWait
 	}
 	return r.set.env.Vehicle(r.position, agent)
 }

@@ -74,7 +74,7 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 		return out
 	}
 
-	out.Mode = cmp.Or(opt.Mode, DefaultMode(out.Root))
+	out.Mode = cmp.Or(opt.Mode, defaultMode(out.Root))
 	if a.declared().Has(feature.Retractions) {
 		markRevised(out.Root)
 	}
@@ -92,7 +92,7 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 	if mayRetract && isView(out.Root) {
 		for n := range plan.All(out.Root) {
 			if plan.LiveRows(n) {
-				check(sql.Pos{}, checkStreaming(&plan.Query{Root: n, Mode: DefaultMode(n)}, a.positions))
+				check(sql.Pos{}, checkStreaming(&plan.Query{Root: n, Mode: defaultMode(n)}, a.positions))
 			}
 		}
 		out.Root = recompute(out.Root, opt.Mode)

@@ -10,8 +10,8 @@ import (
 	"signalbox/internal/lists"
 )
 
-// MaxGroupings bounds the sets of one GROUP BY: every row is repeated for each.
-const MaxGroupings = 1024
+// maxGroupings bounds the sets of one GROUP BY: every row is repeated for each.
+const maxGroupings = 1024
 
 // expandSets turns ROLLUP, CUBE and GROUPING SETS into sets of keys, by combining the sets of each element of GROUP BY
 // with those of the others. A set lists indexes of keys. plain holds the keys that are in every set, and add binds a
@@ -26,8 +26,8 @@ func expandSets(g *sql.GroupBy, plain []int, add func(sql.Expr) int) [][]int {
 
 // combined returns the concatenation of each set in a with each set in b.
 func combined(pos sql.Pos, a, b [][]int) [][]int {
-	if len(a)*len(b) > MaxGroupings {
-		panic(fail(pos, "QUERY_TOO_LARGE", "54000", "GROUP BY has %d sets of keys; at most %d", len(a)*len(b), MaxGroupings))
+	if len(a)*len(b) > maxGroupings {
+		panic(fail(pos, "QUERY_TOO_LARGE", "54000", "GROUP BY has %d sets of keys; at most %d", len(a)*len(b), maxGroupings))
 	}
 
 	var out [][]int

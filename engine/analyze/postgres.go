@@ -57,14 +57,14 @@ func (b *binder) prefersInput(e *sql.Ident) bool {
 }
 
 // These are the names of the calls and windows that a Dialect writes into a query for the analyser. The dialect must be
-// able to bind SetOf, Gapfill and GapfillRows.
+// able to bind SetOf, Gapfill and gapfillRows.
 const (
 	// SetOf(array) returns a row for each element. Several in one select list advance together.
 	SetOf = "dialect.set_of"
 	// Gapfill(bucket, all buckets) is a grouping key that equals bucket. Missing buckets get a row of NULL aggregates.
 	Gapfill = "dialect.gapfill"
-	// GapfillRows(rows, all buckets) completes an array of structs whose first field is the bucket.
-	GapfillRows = "dialect.gapfill_rows"
+	// gapfillRows(rows, all buckets) completes an array of structs whose first field is the bucket.
+	gapfillRows = "dialect.gapfill_rows"
 	// GapfillBucket() is the bucket of the current row.
 	GapfillBucket = "dialect.gapfill_bucket"
 	// GapfillBefore and GapfillAfter are windows from the current bucket to the start and to the end of its series.
@@ -197,7 +197,7 @@ func (b *binder) fillSeries(pos sql.Pos, series, values []int, buckets expr.Expr
 	n.Out = grouped.schema(-1)
 	b.a.mark(n, pos)
 
-	rows := b.call(pos, GapfillRows, grouped.column(len(series)), buckets)
+	rows := b.call(pos, gapfillRows, grouped.column(len(series)), buckets)
 	filled := b.a.exploded(grouped, &plan.Explode{Array: rows, Inline: true}, pos, more...)
 
 	exprs := make([]expr.Expr, in.width())

@@ -21,7 +21,7 @@ func (a *analyzer) query(q *sql.Query, sc scope) *rel {
 			query:     c.Query,
 			scope:     seen,
 			recursive: q.Recursive,
-			maxLevel:  cmp.Or(c.MaxLevel, DefaultMaxLevel),
+			maxLevel:  cmp.Or(c.MaxLevel, defaultMaxLevel),
 		})
 	}
 	return a.limit(a.body(q, sc), q, sc)

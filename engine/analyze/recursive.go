@@ -10,8 +10,8 @@ import (
 	"signalbox/internal/feature"
 )
 
-// DefaultMaxLevel limits the steps of WITH RECURSIVE, as in Spark. MAX RECURSION LEVEL overrides it.
-const DefaultMaxLevel = 100
+// defaultMaxLevel limits the steps of WITH RECURSIVE, as in Spark. MAX RECURSION LEVEL overrides it.
+const defaultMaxLevel = 100
 
 // recursive plans a common table expression that may refer to itself.
 func (a *analyzer) recursive(c cte, t *sql.Table) *rel {

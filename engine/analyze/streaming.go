@@ -8,9 +8,9 @@ import (
 	"signalbox/engine/sql"
 )
 
-// DefaultMode returns the output mode of a continuous query that does not request one. That is append if every
+// defaultMode returns the output mode of a continuous query that does not request one. That is append if every
 // aggregation closes its groups by event time, or if there is none, and otherwise update.
-func DefaultMode(n plan.Node) plan.Mode {
+func defaultMode(n plan.Node) plan.Mode {
 	mode := plan.Append
 	for _, a := range plan.Aggregates(n) {
 		if a.EventKey < 0 {

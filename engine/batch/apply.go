@@ -8,9 +8,9 @@ import (
 	"signalbox/engine/plan"
 )
 
-// MaxNested limits the total number of rows that a correlated sub-query may read when it is recomputed for the outer
+// maxNested limits the total number of rows that a correlated sub-query may read when it is recomputed for the outer
 // rows. That total is the number of distinct outer values times the rows read for each.
-const MaxNested = 50_000_000
+const maxNested = 50_000_000
 
 // apply runs a lateral join. It recomputes the right side for each distinct combination of the left values that
 // n.Params names.
@@ -39,11 +39,11 @@ func (x *run) apply(n *plan.Join, left *column.Batch) *column.Batch {
 			reads += len(found)
 		}
 	}
-	if reads > MaxNested {
+	if reads > maxNested {
 		check(&expr.Error{Phase: expr.Runtime, Condition: "QUERY_TOO_LARGE", SQLState: "54000",
 			Message: fmt.Sprintf(
 				"a sub-query is computed anew for %d rows and reads %d rows each time, more than %d in all; compare with = so that it becomes a join, or filter first",
-				len(groups), reads/len(groups), MaxNested)})
+				len(groups), reads/len(groups), maxNested)})
 	}
 
 	// The cache is keyed by plan node, and each outer row has plan nodes of its own.

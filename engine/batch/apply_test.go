@@ -61,5 +61,5 @@ func TestLateralLookup(t *testing.T) {
 			t.Errorf("%s: got %d, want %d", tail, got, want)
 		}
 	}
-	sum(2000, 30_000, "k = d.id", "ORDER BY v DESC LIMIT 1") // beyond MaxNested without the lookup
+	sum(2000, 30_000, "k = d.id", "ORDER BY v DESC LIMIT 1") // beyond maxNested without the lookup
 }

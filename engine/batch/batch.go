@@ -19,10 +19,10 @@ import (
 	"signalbox/engine/plan"
 )
 
-// DefaultMaxRows bounds the rows that any one operator may hold.
-const DefaultMaxRows = 50_000_000
+// defaultMaxRows bounds the rows that any one operator may hold.
+const defaultMaxRows = 50_000_000
 
-// Options configure a run. The zero value is valid: it is not strict, and uses DefaultMaxRows.
+// Options configure a run. The zero value is valid: it is not strict, and uses defaultMaxRows.
 type Options struct {
 	// Strict makes the first row that fails fail the query, as Spark does.
 	// Otherwise the row is handed to Refused and left out.
@@ -32,7 +32,7 @@ type Options struct {
 	// Refused is called for every row that fails and is left out. It may be nil.
 	Refused func(rows *column.Batch, row int, err *expr.Error)
 
-	// MaxRows is the most rows that one operator may produce. Zero means DefaultMaxRows.
+	// MaxRows is the most rows that one operator may produce. Zero means defaultMaxRows.
 	MaxRows int
 	// MaxBytes limits the estimated memory that the running operators hold together. Zero means no limit.
 	MaxBytes int64
@@ -69,7 +69,7 @@ func RunNode(n plan.Node, source Source, opt Options) (out *column.Batch, err er
 
 func newRun(source Source, opt Options) *run {
 	if opt.MaxRows <= 0 {
-		opt.MaxRows = DefaultMaxRows
+		opt.MaxRows = defaultMaxRows
 	}
 	return &run{source: source, opt: opt, guard: &guard{interrupt: opt.Interrupt, max: opt.MaxBytes, held: opt.Held}}
 }

@@ -15,8 +15,8 @@ import (
 	"signalbox/engine/column"
 )
 
-// BitmapBits is the size of one bitmap of bitmap_construct_agg: 4 KiB.
-const BitmapBits = 8 * 4096
+// bitmapBits is the size of one bitmap of bitmap_construct_agg: 4 KiB.
+const bitmapBits = 8 * 4096
 
 // byteFunctions lists functions over bytes: bitmaps, base 32, HMAC, UTF-8 validation and string similarity.
 func byteFunctions() []function {
@@ -26,18 +26,18 @@ func byteFunctions() []function {
 			"bitmap_bit_position(123)", "122",
 			func(a []column.Datum) (column.Datum, *Error) {
 				if v := a[0].I; v > 0 {
-					return column.I64((v - 1) % BitmapBits), nil
+					return column.I64((v - 1) % bitmapBits), nil
 				}
-				return column.I64(-a[0].I % BitmapBits), nil
+				return column.I64(-a[0].I % bitmapBits), nil
 			}).infallible(),
 		fn("bitmap_bucket_number", "bigint", "bigint",
 			"Number of the bitmap that a number belongs to.",
 			"bitmap_bucket_number(123)", "1",
 			func(a []column.Datum) (column.Datum, *Error) {
 				if v := a[0].I; v > 0 {
-					return column.I64(1 + (v-1)/BitmapBits), nil
+					return column.I64(1 + (v-1)/bitmapBits), nil
 				}
-				return column.I64(a[0].I / BitmapBits), nil
+				return column.I64(a[0].I / bitmapBits), nil
 			}).infallible(),
 		fn("bitmap_count", "bin", "bigint",
 			"Number of bits that are set.",

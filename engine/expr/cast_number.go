@@ -178,7 +178,7 @@ func textParser(to column.Type) func(s string) (column.Datum, bool, *Error) {
 			return column.Datum{Dec: d}, true, nil
 		}
 	case column.Date:
-		return whole(ParseDate)
+		return whole(parseDate)
 	case column.Timestamp, column.TimestampNTZ:
 		return whole(func(s string) (int64, bool) { return parseTimestamp(s, to.Kind == column.Timestamp) })
 	case column.Struct: // a calendar interval

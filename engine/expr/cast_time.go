@@ -73,8 +73,8 @@ func dateFields(s string) (y int64, m, d, parts int, rest string, ok bool) {
 	return y, m, d, parts, s, civil.Valid(y, m, d)
 }
 
-// ParseDate reads a DATE as Spark's cast does: yyyy[-[m]m[-[d]d[( |T)anything]]].
-func ParseDate(s string) (int64, bool) {
+// parseDate reads a DATE as Spark's cast does: yyyy[-[m]m[-[d]d[( |T)anything]]].
+func parseDate(s string) (int64, bool) {
 	y, m, d, parts, rest, ok := dateFields(trimAll(s))
 	if !ok || (rest != "" && !startsTimeOfDay(parts, rest)) {
 		return 0, false

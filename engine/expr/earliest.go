@@ -149,8 +149,8 @@ func isPositive(e Expr) bool {
 	return constant && !d.Null && d.F > 0
 }
 
-// TimeParts lists the names of the functions that extract a part of a time, from the year down to the minute.
-var TimeParts = [...][]string{
+// timeParts lists the names of the functions that extract a part of a time, from the year down to the minute.
+var timeParts = [...][]string{
 	{"year", "extract_year"},
 	{"month", "extract_month"},
 	{"day", "dayofmonth", "extract_day"},
@@ -158,10 +158,10 @@ var TimeParts = [...][]string{
 	{"minute"},
 }
 
-// TimePart returns the index in TimeParts of the part that e extracts, or -1 if it extracts none of them.
+// TimePart returns the index in timeParts of the part that e extracts, or -1 if it extracts none of them.
 func TimePart(e Expr) int {
 	name := nameOf(e)
-	return slices.IndexFunc(TimeParts[:], func(names []string) bool { return slices.Contains(names, name) })
+	return slices.IndexFunc(timeParts[:], func(names []string) bool { return slices.Contains(names, name) })
 }
 
 // Repeats reports whether e has only a few distinct values, because it is a boolean or a recurring part of a time, such

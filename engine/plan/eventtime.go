@@ -230,7 +230,7 @@ func PeriodKeys(n Node, keys []expr.Expr) []expr.Expr {
 	const dateFields = 0b111 // year, month and day
 	field := func(key expr.Expr) int { return expr.TimePart(OverTime(n, key)) }
 
-	var present uint // a bit for each of expr.TimeParts
+	var present uint // a bit for each of expr.timeParts
 	for _, key := range keys {
 		if i := field(key); i >= 0 {
 			present |= 1 << i

@@ -13,8 +13,8 @@ import (
 	"signalbox/internal/lists"
 )
 
-// MaxCell limits the size of a value, in bytes. Without it, an unclosed quote would consume the rest of the file.
-const MaxCell = 64 << 20
+// maxCell limits the size of a value, in bytes. Without it, an unclosed quote would consume the rest of the file.
+const maxCell = 64 << 20
 
 var errSeparator = errors.New("a separator is missing")
 
@@ -90,7 +90,7 @@ func (r *csvReader) read() ([]csvCell, error) {
 // text after the closing one.
 func (r *csvReader) quoted(rest string) (value, after string, err error) {
 	var b strings.Builder
-	for begun := r.next - 1; b.Len() <= MaxCell; {
+	for begun := r.next - 1; b.Len() <= maxCell; {
 		end := strings.IndexByte(rest, '"')
 		switch {
 		case end < 0:
@@ -110,7 +110,7 @@ func (r *csvReader) quoted(rest string) (value, after string, err error) {
 			return b.String(), rest[end+1:], nil
 		}
 	}
-	return "", "", fmt.Errorf(`line %d: a value is longer than %d MiB (MaxCell): is the " at its end missing?`, r.line, MaxCell>>20)
+	return "", "", fmt.Errorf(`line %d: a value is longer than %d MiB (MaxCell): is the " at its end missing?`, r.line, maxCell>>20)
 }
 
 // separators are the supported field separators. Spreadsheets use the alternatives to a comma where that is the decimal

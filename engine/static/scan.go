@@ -44,7 +44,7 @@ func isJSONLines(text string) bool {
 func (t *reader) eachJSONLine(text io.Reader, row func(line int) error) error {
 	in := bufio.NewScanner(text)
 	object := map[string]json.RawMessage{}
-	in.Buffer(nil, MaxCell)
+	in.Buffer(nil, maxCell)
 	for line := 1; in.Scan(); line++ {
 		if afterComments(in.Text()) == "" {
 			continue

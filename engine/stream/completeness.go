@@ -41,8 +41,8 @@ const (
 	ReasonRetired  = "retired"
 )
 
-// MaxMissing is the most agents that MissingText names.
-const MaxMissing = 20
+// maxMissing is the most agents that MissingText names.
+const maxMissing = 20
 
 // Completeness says how many of the expected agents have sent everything up to the end of a row's window. When all of
 // them have, the row is final.
@@ -189,7 +189,7 @@ func (p *Pipeline) missingText(m *mark, w window.Span) string {
 	return MissingText(slices.AppendSeq(all, p.holders(m, w)))
 }
 
-// MissingText lists agents with the reasons why they are behind. It names each agent once, and at most MaxMissing
+// MissingText lists agents with the reasons why they are behind. It names each agent once, and at most maxMissing
 // agents.
 func MissingText(list []Behind) string {
 	var b strings.Builder
@@ -200,7 +200,7 @@ func MissingText(list []Behind) string {
 		switch {
 		case named[x.Agent]:
 			continue
-		case len(named) >= MaxMissing:
+		case len(named) >= maxMissing:
 			more++
 			continue
 		case b.Len() > 0:

@@ -30,9 +30,9 @@ const (
 	fewRows   = 16      // up to this many rows made of one row are not worth counting
 	manyPairs = 1 << 20 // limit on the candidate pairs that a join collects at once
 
-	// CostPerReading is the allowance that each reading brings: a query may cost this much for it, whatever it did
+	// costPerReading is the allowance that each reading brings: a query may cost this much for it, whatever it did
 	// before.
-	CostPerReading = 64 << 10
+	costPerReading = 64 << 10
 )
 
 var errResultRow = &expr.Error{Phase: expr.Runtime, Condition: "RESULT_ROW_TOO_LONG", SQLState: "54000",
@@ -46,13 +46,13 @@ func tooCostly(err error) bool { return err == error(errResultRow) || expr.IsRow
 func (p *Pipeline) overBudget() bool { return p.cost > p.opt.MaxCost }
 
 // beginCost starts the cost account of an entry with the debt of earlier entries. Each reading is charged the weight of
-// the query, and credited CostPerReading.
+// the query, and credited costPerReading.
 func (p *Pipeline) beginCost(en *Entry) {
 	p.cost = en.Spent
 	for i := range en.Sources {
 		for k := range en.Sources[i].Batches {
 			b := &en.Sources[i].Batches[k]
-			p.cost += int64(selLen(b.Sel, b.Rows.Len)) * (p.weight - CostPerReading)
+			p.cost += int64(selLen(b.Sel, b.Rows.Len)) * (p.weight - costPerReading)
 		}
 	}
 

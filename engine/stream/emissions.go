@@ -253,8 +253,8 @@ func (l *emissionLog) forget(mark int64) {
 // keepClosed adds a forgotten window to the list that users can query. It reports whether that has evicted the oldest
 // one.
 func (l *emissionLog) keepClosed(x WindowInfo) (evicted bool) {
-	if x.State != WindowFinal {
-		x.State = WindowClosed
+	if x.State != windowFinal {
+		x.State = windowClosed
 	}
 
 	l.closed = append(l.closed, x)

@@ -7,8 +7,8 @@ import (
 	"signalbox/engine/plan"
 )
 
-// Beginning is the value of Lookback.Oldest or Lookback.Next for a row that depends on its whole partition.
-const Beginning = math.MinInt64
+// beginning is the value of Lookback.Oldest or Lookback.Next for a row that depends on its whole partition.
+const beginning = math.MinInt64
 
 // Lookback says how far back in its partition an OVER has looked to compute a row. Its times are values of the ORDER
 // BY.
@@ -68,7 +68,7 @@ func (o *overOp) oldestInput(g int32, when int64) int64 {
 	}
 
 	switch {
-	case oldest != Beginning || o.ttl == 0:
+	case oldest != beginning || o.ttl == 0:
 		return oldest
 	case o.parts[g].rows == 0:
 		// A new partition depends on the pause of state_ttl before it.
@@ -87,7 +87,7 @@ func (c *overCall) oldestInput(g int32, when int64) int64 {
 	case c.acc != nil:
 		back = -frame.Start.I
 	case c.call.Name != "lag":
-		return Beginning
+		return beginning
 	}
 
 	h := &c.past[g]
@@ -96,5 +96,5 @@ func (c *overCall) oldestInput(g int32, when int64) int64 {
 	} else if at := len(h.times) - int(back); at >= h.from {
 		return h.times[at]
 	}
-	return Beginning
+	return beginning
 }

@@ -22,8 +22,8 @@ func ReasonHolding(until int64) string {
 	return holdingPrefix + time.UnixMicro(until).UTC().Format(time.RFC3339)
 }
 
-// Holding reports whether the reason is a ReasonHolding.
-func (b Behind) Holding() bool { return strings.HasPrefix(b.Reason, holdingPrefix) }
+// holding reports whether the reason is a ReasonHolding.
+func (b Behind) holding() bool { return strings.HasPrefix(b.Reason, holdingPrefix) }
 
 // holder is an agent with a ReasonHolding.
 type holder struct {
@@ -54,7 +54,7 @@ func newHolders(parked []Behind) *holders {
 
 // takeHolders stores the holders among the agents that were passed to Certify, and returns the other agents.
 func (a *Agents) takeHolders(all []Behind) (others []Behind) {
-	if !slices.ContainsFunc(all, Behind.Holding) {
+	if !slices.ContainsFunc(all, Behind.holding) {
 		a.holders = nil
 		a.listed = nil
 		return all
@@ -66,7 +66,7 @@ func (a *Agents) takeHolders(all []Behind) (others []Behind) {
 
 	var parked []Behind
 	for _, b := range all {
-		if b.Holding() {
+		if b.holding() {
 			parked = append(parked, b)
 		} else {
 			others = append(others, b)

@@ -238,7 +238,7 @@ type Options struct {
 	CurrentMaxKeys *int  // replaces MaxKeys unless it is nil, and may change between entries
 	MaxStateBytes  int64 // memory above which an operator takes no new keys
 	MaxClosedBytes int64 // memory for the closed windows and the rows that are kept for revisions
-	MaxCost        int64 // cost above which the query skips the rest of an entry; see CostPerReading
+	MaxCost        int64 // cost above which the query skips the rest of an entry; see costPerReading
 	ReviseEvery    int64 // µs between two rounds of revisions
 	FinalRows      int   // rows emitted again in one entry because their windows became final
 	WindowRows     int   // closed windows kept for the list of windows

@@ -12,10 +12,10 @@ import (
 
 // The states of a window.
 const (
-	WindowOpen    = "open"    // the watermark has not passed it
-	WindowEmitted = "emitted" // emitted, and not final: agents are missing, or are not known
-	WindowFinal   = "final"   // every expected agent is past it, and its rows say so
-	WindowClosed  = "closed"  // forgotten without having become final: late rows go to $late
+	windowOpen    = "open"    // the watermark has not passed it
+	windowEmitted = "emitted" // emitted, and not final: agents are missing, or are not known
+	windowFinal   = "final"   // every expected agent is past it, and its rows say so
+	windowClosed  = "closed"  // forgotten without having become final: late rows go to $late
 )
 
 // WindowInfo describes one window of a query.
@@ -58,7 +58,7 @@ func (o *paneOp) ownWindows(mayRepeat bool) (windows, finals *paneOp) {
 
 // windowInfo describes a window that is not forgotten yet.
 func (o *paneOp) windowInfo(w window.Span, panes []*pane) WindowInfo {
-	x := WindowInfo{Start: w.Start, End: w.End, State: WindowOpen}
+	x := WindowInfo{Start: w.Start, End: w.End, State: windowOpen}
 
 	var has []uint64
 	for _, pn := range panes {
@@ -93,9 +93,9 @@ func (o *paneOp) windowInfo(w window.Span, panes []*pane) WindowInfo {
 	switch {
 	case o.completeMode() || o.log.emitted == noMark || w.End > o.log.emitted:
 	case f.final() && !provisional:
-		x.State = WindowFinal
+		x.State = windowFinal
 	default:
-		x.State = WindowEmitted
+		x.State = windowEmitted
 	}
 	return x
 }

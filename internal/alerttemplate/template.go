@@ -37,7 +37,7 @@ func Parse(text string, functions template.FuncMap, over ...string) (*Template, 
 	if len(t.parsed.Templates()) > 1 {
 		return nil, errors.New("define and block are not supported in a template")
 	}
-	if err := CheckLoops(t.parsed.Root, over...); err != nil {
+	if err := checkLoops(t.parsed.Root, over...); err != nil {
 		return nil, err
 	}
 
@@ -45,29 +45,29 @@ func Parse(text string, functions template.FuncMap, over ...string) (*Template, 
 	return t, nil
 }
 
-// CheckLoops rejects calls of other templates, and a range over anything but the names in over.
-func CheckLoops(n parse.Node, over ...string) error {
+// checkLoops rejects calls of other templates, and a range over anything but the names in over.
+func checkLoops(n parse.Node, over ...string) error {
 	switch n := n.(type) {
 	case *parse.ListNode:
 		if n == nil {
 			return nil
 		}
 		for _, c := range n.Nodes {
-			if err := CheckLoops(c, over...); err != nil {
+			if err := checkLoops(c, over...); err != nil {
 				return err
 			}
 		}
 	case *parse.IfNode:
-		return errors.Join(CheckLoops(n.List, over...), CheckLoops(n.ElseList, over...))
+		return errors.Join(checkLoops(n.List, over...), checkLoops(n.ElseList, over...))
 	case *parse.WithNode:
-		return errors.Join(CheckLoops(n.List, over...), CheckLoops(n.ElseList, over...))
+		return errors.Join(checkLoops(n.List, over...), checkLoops(n.ElseList, over...))
 	case *parse.RangeNode:
 		commands := n.Pipe.Cmds
 		isOperand := func(name string) bool { return strings.HasSuffix(commands[0].Args[0].String(), name) }
 		if len(commands) != 1 || len(commands[0].Args) != 1 || !slices.ContainsFunc(over, isOperand) {
 			return errors.New("range is only for " + over[0])
 		}
-		return errors.Join(CheckLoops(n.List, over...), CheckLoops(n.ElseList, over...))
+		return errors.Join(checkLoops(n.List, over...), checkLoops(n.ElseList, over...))
 	case *parse.TemplateNode:
 		return errors.New("template is not supported in a template")
 	}

@@ -287,7 +287,7 @@ func keyPEM(k *ecdsa.PrivateKey) ([]byte, error) {
 // Write atomically writes a file in dir. Only its owner can read it, except for the CA certificate, which everybody
 // can.
 func Write(dir, name string, text []byte) error {
-	f, err := Create(dir, name)
+	f, err := create(dir, name)
 	if err != nil {
 		return err
 	}
@@ -298,8 +298,8 @@ func Write(dir, name string, text []byte) error {
 	return f.Commit()
 }
 
-// Create starts an atomic file with the permissions that Write describes. The caller must commit or close it.
-func Create(dir, name string) (*atomicfile.File, error) {
+// create starts an atomic file with the permissions that Write describes. The caller must commit or close it.
+func create(dir, name string) (*atomicfile.File, error) {
 	if err := atomicfile.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ type Room []*atomicfile.File
 func Reserve(dir string, names ...string) (Room, error) {
 	var r Room
 	for _, name := range names {
-		f, err := Create(dir, name)
+		f, err := create(dir, name)
 		if err == nil {
 			r = append(r, f)
 			_, err = f.Write(make([]byte, roomBytes))

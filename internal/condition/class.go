@@ -17,8 +17,8 @@ const (
 	Advice Class = "advice" // never notifies
 )
 
-// Classes lists the classes in the order in which they are shown.
-var Classes = []Class{Lost, Wrong, Blind, Advice}
+// classes lists the classes in the order in which they are shown.
+var classes = []Class{Lost, Wrong, Blind, Advice}
 
 // Alert returns the name of the built-in alert, or "".
 func (c Class) Alert() string {

@@ -59,7 +59,7 @@ func Fold(list []Condition, limit int, now time.Time) (folded []Condition) {
 	}
 
 	byClass := func(a, b Code) int {
-		return cmp.Or(slices.Index(Classes, a.Class())-slices.Index(Classes, b.Class()), cmp.Compare(a, b))
+		return cmp.Or(slices.Index(classes, a.Class())-slices.Index(classes, b.Class()), cmp.Compare(a, b))
 	}
 	for _, code := range slices.SortedFunc(maps.Keys(byCode), byClass) {
 		group := byUrgency(byCode[code], now)

@@ -19,7 +19,7 @@ they are reported, and [Operations](operations.md#troubleshooting) covers sympto
 
 func TestTroubleshootingPage(t *testing.T) {
 	page := pageHead
-	for _, class := range Classes {
+	for _, class := range classes {
 		effect := "These raise the alert `" + class.Alert() + "`."
 		if class == Advice {
 			effect = "These raise no alert of their own."

@@ -39,14 +39,14 @@ func (o *Options) Paho() *paho.ClientOptions {
 	}
 	p.SetProtocolVersion(4) // otherwise the library tries MQTT 3.1 after a failure, and reports that refusal
 	p.SetClientID(o.ClientID).SetUsername(o.Username).SetPassword(o.Password)
-	p.SetTLSConfig(o.TLS).SetConnectionAttemptHandler(o.WithALPN)
+	p.SetTLSConfig(o.TLS).SetConnectionAttemptHandler(o.withALPN)
 	p.SetAutoReconnect(false).SetConnectRetry(false).SetOrderMatters(true)
 	p.SetConnectTimeout(o.ConnectTimeout).SetWriteTimeout(o.WriteTimeout)
 	return p.SetKeepAlive(o.KeepAlive).SetPingTimeout(o.KeepAlive / 2)
 }
 
-// WithALPN returns the TLS configuration for one broker: base, with the ALPN protocols added if there are any.
-func (o *Options) WithALPN(broker *url.URL, base *tls.Config) *tls.Config {
+// withALPN returns the TLS configuration for one broker: base, with the ALPN protocols added if there are any.
+func (o *Options) withALPN(broker *url.URL, base *tls.Config) *tls.Config {
 	protocols := o.protocols(broker)
 	if len(protocols) == 0 {
 		return base

@@ -18,8 +18,8 @@ const (
 	subscriptionFailed = 0x80
 )
 
-// ErrUnreadable says that the login may not subscribe to a topic.
-var ErrUnreadable = errors.New("the broker refuses the subscription")
+// errUnreadable says that the login may not subscribe to a topic.
+var errUnreadable = errors.New("the broker refuses the subscription")
 
 // Retained returns which of a few topics have a retained message. It subscribes to them, and gives the broker up to
 // wait to send the messages.
@@ -53,7 +53,7 @@ func (c *Conn) Retained(ctx context.Context, wait time.Duration, topics ...strin
 			return nil, err
 		}
 		if slices.Contains(slices.Collect(maps.Values(token.Result())), subscriptionFailed) {
-			return nil, ErrUnreadable
+			return nil, errUnreadable
 		}
 	}
 
@@ -133,7 +133,7 @@ func (w *Witness) Check(ctx context.Context, c *Conn) error {
 	}
 
 	found, err := c.Retained(ctx, time.Second, w.topic)
-	if err != nil && !errors.Is(err, ErrUnreadable) {
+	if err != nil && !errors.Is(err, errUnreadable) {
 		return err
 	}
 

@@ -2,13 +2,13 @@
 // wording.
 package spelling
 
-// MaxName is how many bytes of a name are compared. It bounds the work, which is quadratic in the length.
-const MaxName = 64
+// maxName is how many bytes of a name are compared. It bounds the work, which is quadratic in the length.
+const maxName = 64
 
-// Distance returns the edit distance between the first MaxName bytes of a and b. An edit inserts, removes or replaces a
+// Distance returns the edit distance between the first maxName bytes of a and b. An edit inserts, removes or replaces a
 // byte, or swaps two neighbouring bytes (optimal string alignment).
 func Distance(a, b string) int {
-	a, b = a[:min(len(a), MaxName)], b[:min(len(b), MaxName)]
+	a, b = a[:min(len(a), maxName)], b[:min(len(b), maxName)]
 
 	// Only the last three rows of the distance matrix are needed, so they rotate.
 	rows := [3][]int{make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)}

@@ -9,7 +9,7 @@ import (
 
 // Write returns the node as YAML that parses to the same values. Anchors and comments are not preserved.
 func (n *Node) Write() (string, error) {
-	text, err := yaml.MarshalWithOptions(n.Ordered(), yaml.IndentSequence(true))
+	text, err := yaml.MarshalWithOptions(n.ordered(), yaml.IndentSequence(true))
 	if err != nil {
 		return "", err
 	}

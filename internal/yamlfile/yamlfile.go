@@ -19,9 +19,9 @@ import (
 
 // These limits bound the work of parsing a file.
 const (
-	MaxBrackets = 50     // the most [ and { that may be open at once
-	MaxMarks    = 500    // the most of each of the indicators - ? : & ! * on one line without a comma between them
-	MaxAliased  = 100000 // the most values that aliases may repeat in total
+	maxBrackets = 50     // the most [ and { that may be open at once
+	maxMarks    = 500    // the most of each of the indicators - ? : & ! * on one line without a comma between them
+	maxAliased  = 100000 // the most values that aliases may repeat in total
 )
 
 // Error is a mistake in a file.
@@ -139,11 +139,11 @@ func tooDeep(text []byte) (line int, limit string) {
 			marks = [256]uint16{}
 		}
 
-		if open > MaxBrackets {
-			return line, fmt.Sprintf("MaxBrackets = %d", MaxBrackets)
+		if open > maxBrackets {
+			return line, fmt.Sprintf("MaxBrackets = %d", maxBrackets)
 		}
-		if marks[c] > MaxMarks {
-			return line, fmt.Sprintf("MaxMarks = %d", MaxMarks)
+		if marks[c] > maxMarks {
+			return line, fmt.Sprintf("MaxMarks = %d", maxMarks)
 		}
 	}
 	return 0, ""
@@ -177,8 +177,8 @@ func (r *reader) node(n ast.Node) (*Node, error) {
 	out := &Node{Position: r.at(n)}
 	if len(r.within) > 0 {
 		r.aliased++
-		if r.aliased > MaxAliased {
-			return nil, out.Errorf("the aliases of this file repeat more than MaxAliased = %d values", MaxAliased)
+		if r.aliased > maxAliased {
+			return nil, out.Errorf("the aliases of this file repeat more than MaxAliased = %d values", maxAliased)
 		}
 	}
 
@@ -332,19 +332,19 @@ func (n *Node) StraightQuotes() {
 // and in group 2 for single ones. The other group is empty.
 var curly = regexp.MustCompile(`^(?:[“”„]([^“”„]*)[“”]|[‘’‚]([^‘’‚]*)[‘’])$`)
 
-// Ordered is like Plain, but returns mappings as yaml.MapSlice, so that the library writes the keys in their order.
-func (n *Node) Ordered() any {
+// ordered is like Plain, but returns mappings as yaml.MapSlice, so that the library writes the keys in their order.
+func (n *Node) ordered() any {
 	switch {
 	case n.isMap:
 		out := yaml.MapSlice{}
 		for _, e := range n.Map {
-			out = append(out, yaml.MapItem{Key: e.Key.Text, Value: e.Value.Ordered()})
+			out = append(out, yaml.MapItem{Key: e.Key.Text, Value: e.Value.ordered()})
 		}
 		return out
 	case n.isSeq:
 		out := []any{}
 		for _, v := range n.List {
-			out = append(out, v.Ordered())
+			out = append(out, v.ordered())
 		}
 		return out
 	}

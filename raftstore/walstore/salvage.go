@@ -388,7 +388,7 @@ func installNewLog(dir string) error {
 
 // writeLog writes the salvaged entries as a new log in dir.
 func (s *Salvage) writeLog(dir string, opts Options) (err error) {
-	log, err := openLog(dir, cmp.Or(opts.SegmentBytes, DefaultSegmentBytes), hclog.NewNullLogger())
+	log, err := openLog(dir, cmp.Or(opts.SegmentBytes, defaultSegmentBytes), hclog.NewNullLogger())
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ type snapshots struct {
 }
 
 func openSnapshots(dir string, logger hclog.Logger) (snapshots, error) {
-	s, err := raft.NewFileSnapshotStoreWithLogger(dir, SnapshotsKept, logger)
+	s, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, logger)
 	return snapshots{s, filepath.Join(dir, "snapshots")}, err
 }
 

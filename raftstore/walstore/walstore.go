@@ -22,12 +22,12 @@ import (
 	"signalbox/raftstore"
 )
 
-// SnapshotsKept is how many snapshots stay on disk: when the newest is damaged the one before it still opens.
-const SnapshotsKept = 2
+// snapshotsKept is how many snapshots stay on disk: when the newest is damaged the one before it still opens.
+const snapshotsKept = 2
 
-// DefaultSegmentBytes is the size of a log segment, allocated in advance. Entries leave the disk, and
+// defaultSegmentBytes is the size of a log segment, allocated in advance. Entries leave the disk, and
 // stop being readable, one whole segment at a time.
-const DefaultSegmentBytes = 64 << 20
+const defaultSegmentBytes = 64 << 20
 
 // Options configures Open. The zero value takes the defaults.
 type Options struct {
@@ -47,7 +47,7 @@ func markDamaged(err error) error {
 
 // Open opens or creates the stores below dir.
 func Open(dir string, opts Options) (_ raftstore.Stores, err error) {
-	opts.SegmentBytes = cmp.Or(opts.SegmentBytes, DefaultSegmentBytes)
+	opts.SegmentBytes = cmp.Or(opts.SegmentBytes, defaultSegmentBytes)
 	opts.LogOutput = cmp.Or(opts.LogOutput, io.Discard)
 
 	var opened []io.Closer

@@ -163,7 +163,7 @@ func (l *load) drive(ctx context.Context) error {
 				if err := SleepUntil(ctx, due); err != nil {
 					return err
 				}
-				if err := l.pub.Reconnect(ctx); err != nil {
+				if err := l.pub.reconnect(ctx); err != nil {
 					return err
 				}
 			}

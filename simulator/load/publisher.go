@@ -113,8 +113,8 @@ func (p *Publisher) Publish(ctx context.Context, bus int, topic string, payload 
 	return nil
 }
 
-// Reconnect closes and reopens every connection, to simulate a reconnect storm.
-func (p *Publisher) Reconnect(ctx context.Context) error {
+// reconnect closes and reopens every connection, to simulate a reconnect storm.
+func (p *Publisher) reconnect(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -196,7 +196,7 @@ func Run(ctx context.Context, p *Publisher, s *fleet.Sender, cfg RunConfig) erro
 
 		if cfg.Storm > 0 && time.Since(lastStorm) >= cfg.Storm {
 			lastStorm = time.Now()
-			if err := p.Reconnect(ctx); err != nil {
+			if err := p.reconnect(ctx); err != nil {
 				return err
 			}
 		}

@@ -39,7 +39,7 @@ func newest(t *testing.T, records []*kgo.Record) map[string]*kgo.Record {
 	at, out := map[string]int64{}, map[string]*kgo.Record{}
 	for _, r := range records {
 		time, err := strconv.ParseInt(string(r.Headers[0].Value), 10, 64)
-		if err != nil || r.Headers[0].Key != TimeHeader {
+		if err != nil || r.Headers[0].Key != timeHeader {
 			t.Fatalf("headers %v, %v", r.Headers, err)
 		}
 		if key := string(r.Key); time >= at[key] {

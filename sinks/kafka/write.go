@@ -17,9 +17,9 @@ import (
 	"signalbox/sinks/row"
 )
 
-// TimeHeader names the header with the time of the log entry in microseconds. That time never decreases. Of two records
+// timeHeader names the header with the time of the log entry in microseconds. That time never decreases. Of two records
 // with the same key, the one with the higher time is newer. If the times are equal, the later record is newer.
-const TimeHeader = "time"
+const timeHeader = "time"
 
 // ClusterHeader names the header with the ID of the cluster that wrote the record, as its status shows it.
 const ClusterHeader = "cluster"
@@ -178,7 +178,7 @@ func (s *Sink) records(batches []sinks.Batch) ([]*kgo.Record, error) {
 			return nil, err
 		}
 
-		header := []kgo.RecordHeader{{Key: TimeHeader, Value: strconv.AppendInt(nil, b.Time, 10)},
+		header := []kgo.RecordHeader{{Key: timeHeader, Value: strconv.AppendInt(nil, b.Time, 10)},
 			{Key: ClusterHeader, Value: []byte(s.cluster)}}
 		for j := range b.Alerts {
 			a := &b.Alerts[j]

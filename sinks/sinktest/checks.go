@@ -10,8 +10,8 @@ import (
 	"signalbox/sinks"
 )
 
-// Checks returns the clauses of the contract.
-func Checks() []Check {
+// checks returns the clauses of the contract.
+func checks() []Check {
 	return []Check{
 		{Name: "every type and NULL keeps every digit", Rows: true, steps: everyType},
 		{Name: "the same write again changes nothing", Rows: true, steps: repeatedWrite},

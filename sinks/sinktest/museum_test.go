@@ -246,7 +246,7 @@ func (m *model) applyValue(values map[string]string, f column.Field, d column.Da
 // failures runs the whole contract and names the checks that failed.
 func failures(t *testing.T, fresh func() Target) []string {
 	var out []string
-	for _, c := range Checks() {
+	for _, c := range checks() {
 		if err := c.Run(t.Context(), fresh()); err != nil {
 			out = append(out, c.Name)
 		}

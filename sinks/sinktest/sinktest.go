@@ -96,7 +96,7 @@ const checkTimeout = 3 * time.Minute
 // Run checks a sink against the contract. fresh returns an empty destination for each check.
 func Run(t *testing.T, fresh func(t *testing.T) Target) {
 	kind := fresh(t)
-	for _, c := range Checks() {
+	for _, c := range checks() {
 		if !c.applies(kind) { // the sink does not keep what the check looks at
 			continue
 		}

@@ -93,8 +93,8 @@ type tally struct {
 // Run runs a demo until its duration is over or the context ends, and
 // reconciles what was published with what the cluster applied.
 func Run(ctx context.Context, opt Options) (err error) {
-	if opt.Days < 0 || opt.Days > MaxDays {
-		return fmt.Errorf("--days must be between 0 and %d, not %d", MaxDays, opt.Days)
+	if opt.Days < 0 || opt.Days > maxDays {
+		return fmt.Errorf("--days must be between 0 and %d, not %d", maxDays, opt.Days)
 	}
 	if opt.Buses < 1 || opt.Agents < 1 {
 		return fmt.Errorf("--buses and --agents must be at least 1, not %d and %d", opt.Buses, opt.Agents)

@@ -15,8 +15,8 @@ import (
 	"signalbox/simulator/fleet"
 )
 
-// MaxDays limits the simulated history, so that it stays within the default retention.
-const MaxDays = 28
+// maxDays limits the simulated history, so that it stays within the default retention.
+const maxDays = 28
 
 // importPast loads Options.Days of history, as signalbox import would.
 func (w *world) importPast(ctx context.Context) error {

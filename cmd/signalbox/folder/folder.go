@@ -30,8 +30,8 @@ type Found struct {
 	Left  []string       // a sentence for each file that was skipped, but may have been meant for Signalbox
 }
 
-// ErrNothing is wrapped by the error for a folder without a file for signalbox apply.
-var ErrNothing = errors.New("the folder has no .sql, rule or .csv file")
+// errNothing is wrapped by the error for a folder without a file for signalbox apply.
+var errNothing = errors.New("the folder has no .sql, rule or .csv file")
 
 // ExportMark is a file that marks a folder written by signalbox export. A project that contains such a folder skips it,
 // because everything would be declared twice.
@@ -254,7 +254,7 @@ func Paths(args []string) (all Found, err error) {
 		case err == nil && info.IsDir():
 			found, err := Look(arg)
 			if err == nil && len(found.Files) == 0 {
-				err = errcode.Errorf(errcode.Invalid, "%s: %w%s", arg, ErrNothing, found.why())
+				err = errcode.Errorf(errcode.Invalid, "%s: %w%s", arg, errNothing, found.why())
 			}
 			if err != nil {
 				return all, err

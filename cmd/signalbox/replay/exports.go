@@ -17,14 +17,14 @@ import (
 	"signalbox/internal/textfile"
 )
 
-// MaxExport bounds the size of an InfluxDB or Grafana export, in bytes, because its rows are assembled in memory.
-const MaxExport = 256 << 20
+// maxExport bounds the size of an InfluxDB or Grafana export, in bytes, because its rows are assembled in memory.
+const maxExport = 256 << 20
 
 // readExport reads an export into memory, and returns a CSV reader that accepts lines with different numbers of fields.
 func readExport(in io.Reader) (*csv.Reader, error) {
-	text, err := io.ReadAll(io.LimitReader(textfile.Reader(in), MaxExport+1))
-	if err == nil && len(text) > MaxExport {
-		err = fmt.Errorf("it has more than %d MiB (MaxExport): export it in several parts", MaxExport>>20)
+	text, err := io.ReadAll(io.LimitReader(textfile.Reader(in), maxExport+1))
+	if err == nil && len(text) > maxExport {
+		err = fmt.Errorf("it has more than %d MiB (MaxExport): export it in several parts", maxExport>>20)
 	}
 
 	r := csv.NewReader(strings.NewReader(string(text)))

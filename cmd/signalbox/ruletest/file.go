@@ -87,13 +87,13 @@ type sqlCase struct {
 	evalMicro int64             // At, in µs since the start
 }
 
-// MaxFileBytes bounds a test file.
-const MaxFileBytes = 4 << 20
+// maxFileBytes bounds a test file.
+const maxFileBytes = 4 << 20
 
 func parse(name string, text []byte) (*file, error) {
 	f := &file{name: name}
-	if len(text) > MaxFileBytes {
-		return nil, fmt.Errorf("%s has %d bytes, at most %d are read (MaxFileBytes)", name, len(text), MaxFileBytes)
+	if len(text) > maxFileBytes {
+		return nil, fmt.Errorf("%s has %d bytes, at most %d are read (MaxFileBytes)", name, len(text), maxFileBytes)
 	}
 
 	docs, err := yamlfile.Parse(name, text)

@@ -30,8 +30,8 @@ type Table struct {
 
 // VisibleFirst returns the names of the sheets, the hidden ones last.
 func (b *Book) VisibleFirst() []string {
-	return append(slices.DeleteFunc(b.Sheets(), b.IsHidden),
-		slices.DeleteFunc(b.Sheets(), func(sheet string) bool { return !b.IsHidden(sheet) })...)
+	return append(slices.DeleteFunc(b.sheets(), b.IsHidden),
+		slices.DeleteFunc(b.sheets(), func(sheet string) bool { return !b.IsHidden(sheet) })...)
 }
 
 // IsHidden reports whether a sheet is hidden from people who open the workbook.

@@ -76,8 +76,8 @@ func wrapReadError(err *error) {
 	}
 }
 
-// Sheets returns the names of the sheets.
-func (b *Book) Sheets() []string { return b.file.GetSheetList() }
+// sheets returns the names of the sheets.
+func (b *Book) sheets() []string { return b.file.GetSheetList() }
 
 // Close removes temporary files.
 func (b *Book) Close() error { return b.file.Close() }

@@ -48,7 +48,7 @@ func TestExactValues(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer b.Close()
-		text, err := b.CSV(b.Sheets()[0])
+		text, err := b.CSV(b.sheets()[0])
 		if err != nil {
 			t.Fatal(err)
 		}

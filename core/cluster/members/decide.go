@@ -252,8 +252,8 @@ func hasOnlyCopy(id string, voters []Info) bool {
 	return len(complete) == 1 && complete[0].ID == id
 }
 
-// Member finds a member by name. If two have that name, it prefers the unreachable one.
-func (s *State) Member(name string) (found raftstore.Member, err error) {
+// member finds a member by name. If two have that name, it prefers the unreachable one.
+func (s *State) member(name string) (found raftstore.Member, err error) {
 	var ids []string
 	for _, m := range s.Members {
 		ids = append(ids, m.ID)
@@ -267,10 +267,10 @@ func (s *State) Member(name string) (found raftstore.Member, err error) {
 	return found, nil
 }
 
-// Faster returns the voter that should lead instead of this node, whose writes to the log take the duration mine. That
+// faster returns the voter that should lead instead of this node, whose writes to the log take the duration mine. That
 // is the fastest voter that keeps up and is at least muchFaster times as fast. It returns the zero Member if there is
 // none.
-func (s *State) Faster(mine time.Duration) (to raftstore.Member, takes time.Duration) {
+func (s *State) faster(mine time.Duration) (to raftstore.Member, takes time.Duration) {
 	takes = mine / muchFaster
 	for _, m := range s.Members {
 		a, up := find(s.Others, m.ID)
@@ -284,9 +284,9 @@ func (s *State) Faster(mine time.Duration) (to raftstore.Member, takes time.Dura
 	return to, takes
 }
 
-// Silent lists the voters that are unreachable or have no usable data, if the others have no quorum without them.
+// silent lists the voters that are unreachable or have no usable data, if the others have no quorum without them.
 // Otherwise it returns "". why returns the reason why an address does not answer.
-func (s *State) Silent(why func(addr string) string) string {
+func (s *State) silent(why func(addr string) string) string {
 	voters := 0
 	away := []string{}
 	for _, m := range s.Members {

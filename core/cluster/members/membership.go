@@ -218,7 +218,7 @@ func (m *Membership) Change(ctx context.Context, c api.MemberChange) error {
 		if c.Do == api.TransferLeader && c.Node == "" {
 			return m.Store.Transfer(ctx, nil)
 		}
-		who, err := s.Member(c.Node)
+		who, err := s.member(c.Node)
 		switch {
 		case err != nil:
 			return err
@@ -315,7 +315,7 @@ func (m *Membership) yield(ctx context.Context) {
 		return
 	}
 
-	to, takes := m.state(m.self()).Faster(mine)
+	to, takes := m.state(m.self()).faster(mine)
 	if to.ID == "" {
 		return
 	}

@@ -73,7 +73,7 @@ func (m *Membership) Current() error {
 		return errcode.Errorf(errcode.Unavailable, "this node is in no cluster yet: %s", *why)
 	}
 	s := m.state(Info{Hello: m.Peers.mux.Self()})
-	if away := s.Silent(m.Peers.Why); away != "" && time.Since(m.opened) > 2*silentAfter {
+	if away := s.silent(m.Peers.Why); away != "" && time.Since(m.opened) > 2*silentAfter {
 		return errcode.Errorf(errcode.Unavailable,
 			"the cluster has no majority without %s: start them; their logs say what they wait for. %s", away, s.forceAdvice("this node"))
 	}

@@ -128,9 +128,9 @@ type Search struct {
 	Silent []string // the members that did not answer
 }
 
-// Verdict reports whether the log can end before the entry: no majority had the entry, so it was never acknowledged.
+// verdict reports whether the log can end before the entry: no majority had the entry, so it was never acknowledged.
 // Otherwise it returns a message about what the node lacks.
-func (f Search) Verdict(s *State, entry uint64) (ends bool, lacks string) {
+func (f Search) verdict(s *State, entry uint64) (ends bool, lacks string) {
 	switch {
 	case 2*f.Never >= f.Voters:
 		return true, ""

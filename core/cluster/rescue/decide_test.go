@@ -58,7 +58,7 @@ func TestVerdict(t *testing.T) {
 		{Search{Voters: 3, Never: 1}, false, "damaged on every node"},
 		{Search{Voters: 1}, false, "You can continue with what is left: set `generation: 1`"},
 	} {
-		if ends, lacks := x.found.Verdict(&State{ID: members.Identity{ID: "a@1"}, Usable: 4}, 5); ends != x.ends || !strings.Contains(lacks, x.lacks) {
+		if ends, lacks := x.found.verdict(&State{ID: members.Identity{ID: "a@1"}, Usable: 4}, 5); ends != x.ends || !strings.Contains(lacks, x.lacks) {
 			t.Errorf("%+v: %t, %q", x.found, ends, lacks)
 		}
 	}

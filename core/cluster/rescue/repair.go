@@ -238,7 +238,7 @@ func (r *repair) fetchMissing(ctx context.Context) string {
 			continue
 		}
 
-		ends, lacks := found.Verdict(&r.state, i)
+		ends, lacks := found.verdict(&r.state, i)
 		if !ends {
 			return lacks
 		}

@@ -10,8 +10,8 @@ import (
 	"signalbox/internal/feature"
 )
 
-// Level3Fields encodes or decodes the fields that a job has at feature level 3.
-func (j *Job) Level3Fields(f *wire.Fields) {
+// level3Fields encodes or decodes the fields that a job has at feature level 3.
+func (j *Job) level3Fields(f *wire.Fields) {
 	flushing := j.Phase == Flushing
 	wire.Uint(f, &j.Index, &j.Beat, &j.Mark, &j.Ordered)
 	f.Bool(&j.RowsOnly)
@@ -47,7 +47,7 @@ func backfillFields(f *wire.Fields, b *engine.Backfill) {
 // Fields implements wire.Record. The job must be the last part of its log item, because the fields of
 // feature.RecomputeJobs are recognized by what is left.
 func (j *Job) Fields(f *wire.Fields) {
-	j.Level3Fields(f)
+	j.level3Fields(f)
 	if f.More(!j.Legacy()) {
 		j.level4Fields(f)
 	}
@@ -215,7 +215,7 @@ func (s *Set) Fields(f *wire.Fields, level int) {
 		if len(s.jobs) > 0 {
 			only = s.jobs[0]
 		}
-		only.Level3Fields(f)
+		only.level3Fields(f)
 		if only.ID != 0 {
 			s.jobs = []*Job{only}
 		}

@@ -109,7 +109,7 @@ func TestScripts(t *testing.T) {
 			if words[0] == "#" {
 				continue
 			} else if words[1] == "flood" {
-				logged = MaxTailBytes * 6 / 10
+				logged = maxTailBytes * 6 / 10
 			}
 			verdict := c.do(words[0], words[1], words[2])
 			c.Record(&engine.Input{Index: c.Index}, nil, logged)

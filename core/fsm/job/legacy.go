@@ -21,7 +21,7 @@ func (s *Set) recordMarked(in *engine.Input, frames [][]byte) {
 		return
 	}
 	t.add(in, frames, 0)
-	if t.entries.DiskBytes() > MaxTailBytes {
+	if t.entries.DiskBytes() > maxTailBytes {
 		t.over = true
 		t.entries = history.Tail{}
 	}

@@ -10,8 +10,8 @@ import (
 	"signalbox/internal/errcode"
 )
 
-// MaxTailBytes limits the size of a tail. A tail has to hold the readings that arrive while the state is uploaded.
-const MaxTailBytes = 128 << 20
+// maxTailBytes limits the size of a tail. A tail has to hold the readings that arrive while the state is uploaded.
+const maxTailBytes = 128 << 20
 
 // Tail is the engine's input since a mark in the log. Every node uses it to bring an uploaded state up to date.
 type Tail struct {
@@ -47,7 +47,7 @@ func (s *Set) Record(in *engine.Input, frames [][]byte, logged int) {
 			continue
 		}
 		j.tail.add(in, frames, logged)
-		if max(j.tail.logged, j.tail.entries.Bytes()) > MaxTailBytes {
+		if max(j.tail.logged, j.tail.entries.Bytes()) > maxTailBytes {
 			j.enter(Computing)
 		}
 	}

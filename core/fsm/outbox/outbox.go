@@ -37,8 +37,8 @@ import (
 // The defaults of Options.
 const (
 	DefaultMaxBytes     = 1 << 30  // of rows that are kept for a sink that is behind
-	DefaultMemoryBytes  = 32 << 20 // of segments in memory; the rest spill to files
-	DefaultSegmentBytes = 1 << 20
+	defaultMemoryBytes  = 32 << 20 // of segments in memory; the rest spill to files
+	defaultSegmentBytes = 1 << 20
 )
 
 // Options bounds an Outbox. Zero values take the defaults. MaxBytes and SegmentBytes decide what is
@@ -52,8 +52,8 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.MaxBytes = cmp.Or(o.MaxBytes, DefaultMaxBytes)
-	o.MemoryBytes = cmp.Or(o.MemoryBytes, DefaultMemoryBytes)
-	o.SegmentBytes = cmp.Or(o.SegmentBytes, DefaultSegmentBytes)
+	o.MemoryBytes = cmp.Or(o.MemoryBytes, defaultMemoryBytes)
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, defaultSegmentBytes)
 	return o
 }
 

@@ -160,7 +160,7 @@ func (h *health) row(now int64) []column.Datum {
 		number(h.spool), text(h.device), clock, ahead}
 }
 
-// fleetRow returns the columns that fsm.FleetHealthSchema adds.
+// fleetRow returns the columns that fsm.fleetHealthSchema adds.
 func (h *health) fleetRow() []column.Datum {
 	notAgent := h.agent == "" || h.device != ""
 	return append([]column.Datum{{S: h.version, Null: notAgent}, {I: int64(h.waiting), Null: notAgent}}, h.diagnosis.Row()...)

@@ -11,7 +11,7 @@ import (
 // overloaded is the busy_percent from which NodeOverloaded is pending.
 const overloaded = 80
 
-// queryRow returns the columns that fsm.QueryHealthSchema adds.
+// queryRow returns the columns that fsm.queryHealthSchema adds.
 func (h *health) queryRow() []column.Datum {
 	return []column.Datum{{S: h.query, Null: h.query == ""}, {I: column.Bool(h.suspended).I, Null: h.query == ""},
 		{I: h.busy, Null: h.busy < 0}, {S: h.costliest, Null: h.costliest == ""}}

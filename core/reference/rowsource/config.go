@@ -25,8 +25,8 @@ import (
 	"signalbox/internal/zone"
 )
 
-// DefaultTimeout bounds one poll.
-const DefaultTimeout = 30 * time.Second
+// defaultTimeout bounds one poll.
+const defaultTimeout = 30 * time.Second
 
 // Config is one source. docs/reference/reference-data.md describes the keys.
 type Config struct {
@@ -205,7 +205,7 @@ func readSecret(value string) (string, error) {
 	return strings.TrimRight(string(text), "\n"), err
 }
 
-func (c *Config) timeout() time.Duration { return cmp.Or(c.Timeout, DefaultTimeout) }
+func (c *Config) timeout() time.Duration { return cmp.Or(c.Timeout, defaultTimeout) }
 
 // clientTLS returns the TLS configuration of the source, or nil if it has no TLS settings.
 func (c *Config) clientTLS() (*tls.Config, error) {

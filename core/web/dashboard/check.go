@@ -20,8 +20,8 @@ import (
 	"signalbox/internal/zone"
 )
 
-// MaxTableRows bounds the rows of a table panel.
-const MaxTableRows = 1000
+// maxTableRows bounds the rows of a table panel.
+const maxTableRows = 1000
 
 const (
 	rowWidth    = 12 // the width of a panel that takes a whole row
@@ -184,7 +184,7 @@ func (f Figure) check() (err error) {
 	}
 
 	// Only a figure may have this range, and Panel.check would refuse it. f is a copy.
-	if f.Range == PageRange {
+	if f.Range == pageRange {
 		f.Range = ""
 	}
 	return firstErrorIn(f.Title, err, f.Panel.check(), f.Style.check())
@@ -224,8 +224,8 @@ func (t Table) check() (err error) {
 		return errors.New("an entry with a query needs a title, and takes neither table nor columns")
 	case t.Table == "" && t.Query == "":
 		return errors.New("each needs the name of a table (table: freezer_now) or a query")
-	case t.Rows != nil && (*t.Rows < 1 || *t.Rows > MaxTableRows):
-		err = fmt.Errorf("rows must be from 1 to %d (MaxTableRows), not %d", MaxTableRows, *t.Rows)
+	case t.Rows != nil && (*t.Rows < 1 || *t.Rows > maxTableRows):
+		err = fmt.Errorf("rows must be from 1 to %d (MaxTableRows), not %d", maxTableRows, *t.Rows)
 	case t.Annotate != nil:
 		err = t.Annotate.check(t.Query)
 	}
@@ -236,7 +236,7 @@ func (p Panel) check() error {
 	switch {
 	case p.Width != nil && (*p.Width < 1 || *p.Width > rowWidth):
 		return fmt.Errorf("width is in twelfths of a row, from 1 to %d, not %d", rowWidth, *p.Width)
-	case p.Range == PageRange:
+	case p.Range == pageRange:
 		return errors.New("charts and tables follow the page's range by default; leave out range: page")
 	}
 	return checkRange(p.Range)

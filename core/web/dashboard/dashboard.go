@@ -40,7 +40,7 @@ func Read(d ddl.Document) (p Page, ok bool) {
 // UsesPanelLayout reports whether a page has a key or a range of feature.PanelLayout.
 func (p *Page) UsesPanelLayout() bool {
 	uses := func(panel Panel, f Format) bool {
-		return panel.Width != nil || panel.ExtendLast != nil || panel.Range == PageRange || f != Format{}
+		return panel.Width != nil || panel.ExtendLast != nil || panel.Range == pageRange || f != Format{}
 	}
 
 	found := false

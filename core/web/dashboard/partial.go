@@ -27,7 +27,7 @@ func (p *Page) PartialWarnings(planOf Planner, table func(string) (ddl.Shape, *c
 
 	for _, q := range p.queries() {
 		name := q.ownRange
-		if name == "" || name == PageRange {
+		if name == "" || name == pageRange {
 			name = p.Range
 		}
 		if name == AllTime || !q.isFiltered() {

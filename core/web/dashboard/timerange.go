@@ -8,8 +8,8 @@ import (
 // AllTime is the range without bounds.
 const AllTime = "all"
 
-// PageRange makes a figure follow the range of its page, as other panels do by default.
-const PageRange = "page"
+// pageRange makes a figure follow the range of its page, as other panels do by default.
+const pageRange = "page"
 
 var rangeLength = regexp.MustCompile(`^[1-9]\d{0,3}[mhd]$`)
 

@@ -30,7 +30,7 @@ import (
 // Limits of a chart.
 const (
 	MaxSeries = 8   // series that are drawn
-	MaxOthers = 200 // omitted series that are listed by name
+	maxOthers = 200 // omitted series that are listed by name
 	MaxLanes  = 50  // rows of a state timeline or a heat map
 	MaxStates = 64
 	MaxDates  = 4000 // categories that are kept at any width, if they are dates
@@ -241,7 +241,7 @@ func (r *reducer) chart(chosen []string) *Chart {
 			continue
 		}
 		c.OmittedSeries++
-		if len(c.Others) < MaxOthers {
+		if len(c.Others) < maxOthers {
 			c.Others = append(c.Others, t.name)
 		}
 		if r.hasTotal() && !r.isRight(t) {

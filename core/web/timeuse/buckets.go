@@ -70,7 +70,7 @@ func bucketLabel(keys []expr.Expr) func(us int64) int64 {
 // skipsCalendarField detects keys such as year and hour, or year and week, whose only enclosing period is much longer
 // than what the query shows.
 func skipsCalendarField(times plan.Node, keys []expr.Expr) bool {
-	const year, month = 0, 1 // indexes into expr.TimeParts
+	const year, month = 0, 1 // indexes into expr.timeParts
 	has := func(field int) bool {
 		return slices.ContainsFunc(keys, func(key expr.Expr) bool {
 			return expr.TimePart(key) == field || key.Type().Kind == column.Date

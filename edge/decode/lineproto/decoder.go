@@ -10,11 +10,11 @@ import (
 	"signalbox/engine/column"
 )
 
-// TimeColumn is the name of the event-time column of a Decoder's batches.
-const TimeColumn = "time"
+// timeColumn is the name of the event-time column of a Decoder's batches.
+const timeColumn = "time"
 
-// MaxOpen is the number of batches a Decoder keeps open between two calls of Take.
-const MaxOpen = 1024
+// maxOpen is the number of batches a Decoder keeps open between two calls of Take.
+const maxOpen = 1024
 
 // DecoderOptions configure a Decoder.
 type DecoderOptions struct {
@@ -128,14 +128,14 @@ func (d *Decoder) put(e *entry, received int64) (Reason, string) {
 		return BadName, fmt.Sprintf("streams whose name begins with %c belong to the system", d.opt.Reserved)
 	}
 	for _, t := range e.tags {
-		if string(t.key) == TimeColumn {
-			return BadName, "a tag must not be called " + TimeColumn + ": that is the timestamp's column"
+		if string(t.key) == timeColumn {
+			return BadName, "a tag must not be called " + timeColumn + ": that is the timestamp's column"
 		}
 	}
 	for i := range e.fields {
 		f := &e.fields[i]
-		if string(f.key) == TimeColumn {
-			return BadName, "a field must not be called " + TimeColumn + ": that is the timestamp's column"
+		if string(f.key) == timeColumn {
+			return BadName, "a field must not be called " + timeColumn + ": that is the timestamp's column"
 		}
 		if f.kind == lp.Uint && f.value.UintV() > math.MaxInt64 {
 			return OutOfRange, fmt.Sprintf("field %s: %d does not fit BIGINT", f.key, f.value.UintV())
@@ -157,7 +157,7 @@ func (d *Decoder) put(e *entry, received int64) (Reason, string) {
 	e.dropShadowed()
 	b := d.builderFor(e)
 	if b == nil {
-		return TooMany, fmt.Sprintf("more than %d streams at once", MaxOpen)
+		return TooMany, fmt.Sprintf("more than %d streams at once", maxOpen)
 	}
 
 	if !slices.Contains(d.touched, b) {
@@ -186,21 +186,21 @@ func (d *Decoder) IsTag(schema *column.Schema, col int) bool {
 }
 
 // builderFor returns an open batch of the entry's stream that the entry fits, and opens one if there is none. It returns
-// nil if that would exceed MaxOpen.
+// nil if that would exceed maxOpen.
 func (d *Decoder) builderFor(e *entry) *builder {
 	for _, b := range d.open[string(e.name)] {
 		if b.fits(e) {
 			return b
 		}
 	}
-	if len(d.order) >= MaxOpen {
+	if len(d.order) >= maxOpen {
 		return nil
 	}
 
 	name := string(e.name)
 	t := column.Of(column.TimestampNS)
 	b := &builder{
-		schema: &column.Schema{Name: name, Fields: []column.Field{{Name: TimeColumn, Type: t}}},
+		schema: &column.Schema{Name: name, Fields: []column.Field{{Name: timeColumn, Type: t}}},
 		cols:   []*column.Column{column.New(t, 0)},
 		byName: map[string]int{},
 		set:    make([]bool, 1),
@@ -215,7 +215,7 @@ func (d *Decoder) builderFor(e *entry) *builder {
 // fits reports whether the entry's values have the types of the builder's columns, and whether there is room for its
 // new columns.
 func (b *builder) fits(e *entry) bool {
-	room := MaxTags + MaxFields - len(b.cols)
+	room := maxTags + maxFields - len(b.cols)
 	for _, t := range e.tags {
 		if !b.takes(t.key, column.String, &room) {
 			return false

@@ -59,7 +59,7 @@ type library struct {
 	rest     []byte // the part of the current physical line, after rewriting, that the decoder has not read yet
 	rewriter rewriter
 	drain    bool // Read returns io.EOF, so that the decoder finishes what it has buffered
-	long     bool // the entry is longer than MaxLine
+	long     bool // the entry is longer than maxLine
 }
 
 var errLong = errors.New("line is too long")
@@ -72,7 +72,7 @@ func (l *library) Read(p []byte) (int, error) {
 
 	if len(l.rest) == 0 {
 		end, ok := l.win.lineEnd(l.given)
-		if !ok || end > MaxLine {
+		if !ok || end > maxLine {
 			l.long = true
 			return 0, errLong
 		}
@@ -113,7 +113,7 @@ func (l *library) each(e *entry, yield func(err error)) {
 				e.tags[i].value = restore(e.tags[i].value)
 			}
 		}
-		e.text = l.win.buf[l.win.pos : l.win.pos+min(l.given, MaxText)]
+		e.text = l.win.buf[l.win.pos : l.win.pos+min(l.given, maxText)]
 
 		if l.long {
 			l.tooLong(e, yield)
@@ -156,9 +156,9 @@ func (l *library) tooLong(e *entry, yield func(error)) {
 	l.dec = nil
 	e.reset()
 	// Read enough of the line for the error report.
-	for l.win.end-l.win.pos < MaxText && l.win.fill() {
+	for l.win.end-l.win.pos < maxText && l.win.fill() {
 	}
-	e.text = l.win.buf[l.win.pos : l.win.pos+min(l.win.end-l.win.pos, MaxText)]
+	e.text = l.win.buf[l.win.pos : l.win.pos+min(l.win.end-l.win.pos, maxText)]
 	yield(errLong)
 	l.win.skipLine()
 }
@@ -224,17 +224,17 @@ func decodeTime(d *lp.Decoder, e *entry) error {
 // valid.
 func (e *entry) check() (Reason, string) {
 	switch {
-	case len(e.tags) > MaxTags:
-		return TooMany, fmt.Sprintf("%d tags, at most %d are allowed", len(e.tags), MaxTags)
-	case len(e.fields) > MaxFields:
-		return TooMany, fmt.Sprintf("%d fields, at most %d are allowed", len(e.fields), MaxFields)
-	case len(e.name) > MaxName:
-		return BadName, fmt.Sprintf("the measurement's name has %d bytes, at most %d are allowed", len(e.name), MaxName)
+	case len(e.tags) > maxTags:
+		return TooMany, fmt.Sprintf("%d tags, at most %d are allowed", len(e.tags), maxTags)
+	case len(e.fields) > maxFields:
+		return TooMany, fmt.Sprintf("%d fields, at most %d are allowed", len(e.fields), maxFields)
+	case len(e.name) > maxName:
+		return BadName, fmt.Sprintf("the measurement's name has %d bytes, at most %d are allowed", len(e.name), maxName)
 	}
 
 	for i, t := range e.tags {
-		if len(t.key) > MaxName {
-			return BadName, fmt.Sprintf("a tag's name has %d bytes, at most %d are allowed", len(t.key), MaxName)
+		if len(t.key) > maxName {
+			return BadName, fmt.Sprintf("a tag's name has %d bytes, at most %d are allowed", len(t.key), maxName)
 		}
 		for _, o := range e.tags[:i] {
 			if bytes.Equal(o.key, t.key) {
@@ -244,8 +244,8 @@ func (e *entry) check() (Reason, string) {
 	}
 
 	for _, f := range e.fields {
-		if len(f.key) > MaxName {
-			return BadName, fmt.Sprintf("a field's name has %d bytes, at most %d are allowed", len(f.key), MaxName)
+		if len(f.key) > maxName {
+			return BadName, fmt.Sprintf("a field's name has %d bytes, at most %d are allowed", len(f.key), maxName)
 		}
 	}
 	return "", ""
@@ -254,7 +254,7 @@ func (e *entry) check() (Reason, string) {
 // reason converts a decoding error to a Reason and a detail message.
 func reason(err error) (Reason, string) {
 	if errors.Is(err, errLong) {
-		return TooLong, fmt.Sprintf("longer than %d bytes: is a quote not closed?", MaxLine)
+		return TooLong, fmt.Sprintf("longer than %d bytes: is a quote not closed?", maxLine)
 	}
 	var d *lp.DecodeError
 	if errors.As(err, &d) {

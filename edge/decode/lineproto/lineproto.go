@@ -19,16 +19,16 @@ import (
 
 // The limits of one line.
 const (
-	MaxLine   = 64 << 10 // bytes, a quoted string's newlines included
-	MaxTags   = 256
-	MaxFields = 256
-	MaxName   = 256 // bytes of a measurement, tag or field name
+	maxLine   = 64 << 10 // bytes, a quoted string's newlines included
+	maxTags   = 256
+	maxFields = 256
+	maxName   = 256 // bytes of a measurement, tag or field name
 
-	// MaxText is how much of a refused line an error carries, in bytes.
-	MaxText = 1 << 10
-	// MaxDict is the number of values above which a column's dictionary is replaced between batches.
-	MaxDict = 1 << 20
-	// maxFieldDict is MaxDict for a column that only fields fill. It is lower because their strings may never repeat.
+	// maxText is how much of a refused line an error carries, in bytes.
+	maxText = 1 << 10
+	// maxDict is the number of values above which a column's dictionary is replaced between batches.
+	maxDict = 1 << 20
+	// maxFieldDict is maxDict for a column that only fields fill. It is lower because their strings may never repeat.
 	maxFieldDict = 1 << 15
 )
 
@@ -42,9 +42,9 @@ const (
 	OutOfRange    Reason = "range"          // an unsigned value beyond BIGINT
 	UnknownStream Reason = "unknown_stream" // no such stream is declared
 	NoTime        Reason = "no_time"        // no timestamp and no default for it
-	TooLong       Reason = "too_long"       // longer than MaxLine
-	TooMany       Reason = "too_many"       // more than MaxTags or MaxFields
-	BadName       Reason = "name"           // longer than MaxName, or taken by the time column
+	TooLong       Reason = "too_long"       // longer than maxLine
+	TooMany       Reason = "too_many"       // more than maxTags or maxFields
+	BadName       Reason = "name"           // longer than maxName, or taken by the time column
 )
 
 // LineError is a line that was refused.

@@ -194,7 +194,7 @@ func (r *Reader) refuseUndeclared(st *stream, line []byte) {
 	r.refused++
 	if r.opt.OnError != nil {
 		r.opt.OnError(&LineError{Line: r.win.line + 1, Offset: r.Offset(), Stream: st.schema.Name,
-			Reason: UnknownStream, Detail: st.refusal, Text: line[:min(len(line), MaxText)]})
+			Reason: UnknownStream, Detail: st.refusal, Text: line[:min(len(line), maxText)]})
 	}
 }
 

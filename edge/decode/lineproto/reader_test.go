@@ -175,7 +175,7 @@ func FuzzScannerIsLibrary(f *testing.F) {
 		f.Add([]byte(s + s))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if len(text) > MaxLine/2 {
+		if len(text) > maxLine/2 {
 			return
 		}
 		sameAsLibrary(t, text)
@@ -264,14 +264,14 @@ func w1Text(n int) []byte {
 
 // A line longer than the limit is refused alone, quoted newlines or not.
 func TestLongLines(t *testing.T) {
-	long := "bus note=\"" + strings.Repeat("x", 2*MaxLine) + "\" 1\n"
-	open := "bus note=\"" + strings.Repeat("y\n", MaxLine) + "\n"
+	long := "bus note=\"" + strings.Repeat("x", 2*maxLine) + "\" 1\n"
+	open := "bus note=\"" + strings.Repeat("y\n", maxLine) + "\n"
 	text := "bus passengers=1i 1\n" + long + "bus passengers=2i 2\n" + open + "bus passengers=3i 3\n"
 	reasons := map[Reason]int{}
 	var last *column.Batch
 	r, err := NewReader(strings.NewReader(text), ReaderOptions{Streams: testStreams(nil), OnError: func(e *LineError) {
 		reasons[e.Reason]++
-		if len(e.Text) > MaxText {
+		if len(e.Text) > maxText {
 			t.Errorf("an error of %d bytes", len(e.Text))
 		}
 	}})
@@ -287,7 +287,7 @@ func TestLongLines(t *testing.T) {
 		last = b[0]
 		rows += last.Len
 	}
-	if rows != 3 || reasons[TooLong] != 2 || reasons[Malformed] != MaxLine-1 {
+	if rows != 3 || reasons[TooLong] != 2 || reasons[Malformed] != maxLine-1 {
 		t.Errorf("%d rows, refused %v", rows, reasons)
 	}
 }

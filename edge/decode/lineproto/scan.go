@@ -89,7 +89,7 @@ func (r *Reader) scan() {
 			}
 		}
 		p, time := scanTime(buf, p)
-		if p < 0 || p > w.end || p-w.pos > MaxLine {
+		if p < 0 || p > w.end || p-w.pos > maxLine {
 			break
 		}
 

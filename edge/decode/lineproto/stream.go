@@ -82,7 +82,7 @@ func (st *stream) start(rows int) (newDicts bool) {
 		}
 
 		c := st.batch.Cols[i]
-		if c.Dict != nil && c.Dict.Len() > MaxDict {
+		if c.Dict != nil && c.Dict.Len() > maxDict {
 			c.Dict = column.NewDict()
 			newDicts = true
 		} else if c.Dict != nil && c.Dict.Len() > maxFieldDict && !st.tagged[i] {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// windowSize is how many bytes are read ahead. Several lines of MaxLine fit, and reads are large enough to bypass
+	// windowSize is how many bytes are read ahead. Several lines of maxLine fit, and reads are large enough to bypass
 	// the buffer of a bufio.Reader of 256 KiB.
 	windowSize = 256<<10 + lowWater
 	// slack is the number of zero bytes after the data, so that whole words can be loaded near its end.

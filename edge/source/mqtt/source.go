@@ -30,9 +30,9 @@ const (
 	maxQueueBytes    = 32 << 20
 	maxQueueMessages = 1 << 17
 
-	// MaxTopics is the number of topics whose last message is remembered, in order to recognize a retained message that
+	// maxTopics is the number of topics whose last message is remembered, in order to recognize a retained message that
 	// the broker sends again.
-	MaxTopics = 1 << 17
+	maxTopics = 1 << 17
 
 	subscribeTimeout = 10 * time.Second
 	// goodbyeTimeout is how long a stopping source waits for the broker to confirm that it has read every acknowledgement.
@@ -74,7 +74,7 @@ type Stats struct {
 	Redelivered uint64 // messages dropped because they were received before; they are acknowledged again
 	Copies      uint64 // messages dropped as the duplicates that overlapping filters cause
 	Retained    uint64 // retained messages dropped because a new subscription repeated them
-	// Forgotten is set once there are more than MaxTopics topics. Retained messages on the further topics are counted
+	// Forgotten is set once there are more than maxTopics topics. Retained messages on the further topics are counted
 	// again with every subscription.
 	Forgotten  bool
 	Overflow   uint64 // QoS 0 messages dropped because the queue was full
@@ -361,9 +361,9 @@ func (s *Source) observePacketID(id uint16) {
 	s.mayReuseIDs.Store(s.risingIDs < minRisingIDs)
 }
 
-// noteLastMessage remembers the hash of a topic's last message, for up to MaxTopics topics.
+// noteLastMessage remembers the hash of a topic's last message, for up to maxTopics topics.
 func (s *Source) noteLastMessage(topic, hash uint64) {
-	if _, ok := s.topics[topic]; ok || len(s.topics) < MaxTopics {
+	if _, ok := s.topics[topic]; ok || len(s.topics) < maxTopics {
 		s.topics[topic] = hash
 	} else {
 		s.stats.Forgotten = true

@@ -37,7 +37,7 @@ func (s *Source) Status() source.Status {
 	if st.Forgotten {
 		out.Warnings = append(out.Warnings, fmt.Sprintf(
 			"messages come on more than %d topics: retained ones on the later topics count again after each new connection, unless the query says DEDUP BY",
-			MaxTopics))
+			maxTopics))
 	}
 	return out
 }

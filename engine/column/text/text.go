@@ -64,10 +64,10 @@ func Append(dst []byte, t column.Type, d column.Datum) []byte {
 	case column.TimestampNS:
 		return appendNanos(dst, d.I)
 	case column.IntervalDT, column.IntervalYM:
-		return append(dst, Interval(t, d.I)...)
+		return append(dst, interval(t, d.I)...)
 	case column.Array, column.Struct, column.Map:
 		if t.IsCalendarInterval() {
-			return append(dst, CalendarInterval(d.L[0].I, d.L[1].I, d.L[2].I)...)
+			return append(dst, calendarInterval(d.L[0].I, d.L[1].I, d.L[2].I)...)
 		}
 		return appendNested(dst, t, d)
 	}

@@ -73,9 +73,9 @@ func ones(v uint32) byte { return byte('0' + v%10) }
 // indexed by column.FieldYear and the other field constants.
 var FieldSeparators = [...]string{"", "-", "", " ", ":", ":"}
 
-// Interval formats months or microseconds with the fields of the type t, as Spark does: INTERVAL '1 02:03:04' DAY TO
+// interval formats months or microseconds with the fields of the type t, as Spark does: INTERVAL '1 02:03:04' DAY TO
 // SECOND.
-func Interval(t column.Type, v int64) string {
+func interval(t column.Type, v int64) string {
 	from, to := t.IntervalFields()
 	dst := []byte("INTERVAL '")
 	rest := uint64(v)
@@ -102,8 +102,8 @@ func Interval(t column.Type, v int64) string {
 	return string(dst) + "' " + strings.ToUpper(strings.TrimPrefix(t.String(), "interval "))
 }
 
-// CalendarInterval formats the units of an interval that are not zero, as in "1 years 2 days 3.5 seconds".
-func CalendarInterval(months, days, us int64) string {
+// calendarInterval formats the units of an interval that are not zero, as in "1 years 2 days 3.5 seconds".
+func calendarInterval(months, days, us int64) string {
 	var parts []string
 	add := func(n int64, unit string) {
 		if n != 0 {

@@ -9,8 +9,8 @@ import (
 
 // The limits of a Log. Beyond them, the oldest rows are dropped.
 const (
-	MaxLogRows  = 100_000
-	MaxLogBytes = 32 << 20
+	maxLogRows  = 100_000
+	maxLogBytes = 32 << 20
 )
 
 // Log holds the rows of TABLE$changes. Rows are only appended, and dropped from the front, so a shallow copy of a Log
@@ -114,7 +114,7 @@ func (l *Log) Add(t *Table, c *Change, index uint64, time int64, by string) {
 func (l *Log) append(row logged) {
 	l.rows = append(l.rows, row)
 	l.bytes += len(row.values)
-	for len(l.rows) > MaxLogRows || l.bytes > MaxLogBytes {
+	for len(l.rows) > maxLogRows || l.bytes > maxLogBytes {
 		l.bytes -= len(l.rows[0].values)
 		l.rows = l.rows[1:]
 	}

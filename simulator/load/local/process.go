@@ -77,8 +77,8 @@ func (p *Process) Ended() <-chan struct{} { return p.done }
 // Err returns the exit error of the process. It is valid once Ended is closed.
 func (p *Process) Err() error { return p.err }
 
-// Failure returns an error for a process that has exited unexpectedly, with the end of its log.
-func (p *Process) Failure() error {
+// failure returns an error for a process that has exited unexpectedly, with the end of its log.
+func (p *Process) failure() error {
 	text, err := os.ReadFile(p.Log)
 	if err != nil {
 		text = []byte(err.Error())
@@ -91,7 +91,7 @@ func (p *Process) Stop() (err error) {
 	p.once.Do(func() {
 		select {
 		case <-p.done:
-			err = p.Failure()
+			err = p.failure()
 			return
 		default:
 		}
@@ -134,7 +134,7 @@ func waitUntilReady(ctx context.Context, p *Process, ready func(context.Context)
 		}
 		select {
 		case <-p.Ended():
-			return p.Failure()
+			return p.failure()
 		case <-ctx.Done():
 			return fmt.Errorf("%s: %w", p.Name, err)
 		case <-time.After(20 * time.Millisecond):

@@ -21,13 +21,13 @@ func NamesQuantity(name string) bool {
 // IsWrapper reports whether name is too generic to describe its content.
 func IsWrapper(name string) bool {
 	name = trimGenericSuffix(name)
-	return len(name) < 2 || matchesAny(name, MessageTerm, DataTerm, WrapperName, NeutralLevel, GenericValue)
+	return len(name) < 2 || matchesAny(name, messageTerm, dataTerm, WrapperName, NeutralLevel, GenericValue)
 }
 
 // trimGenericSuffix removes a generic last word, so batteryState becomes battery.
 func trimGenericSuffix(name string) string {
 	own := Snake(name)
-	if last := LastPart(own); last != own && DataTerm.MatchString(last) {
+	if last := LastPart(own); last != own && dataTerm.MatchString(last) {
 		return strings.TrimSuffix(own, "_"+last)
 	}
 	return name
@@ -59,7 +59,7 @@ func Shortened(names []string) (out []string) {
 		case repeated:
 		case !IsWrapper(name):
 			out = append(out, trimGenericSuffix(name))
-		case i == 0, len(name) < 2, MessageTerm.MatchString(name): // it may be the only difference between two paths
+		case i == 0, len(name) < 2, messageTerm.MatchString(name): // it may be the only difference between two paths
 			out = append(out, name)
 		}
 	}
@@ -68,7 +68,7 @@ func Shortened(names []string) (out []string) {
 
 // Qualified reports whether all topic levels are qualifiers, which select one of several values.
 func Qualified(levels []string) bool {
-	return !slices.ContainsFunc(levels, func(l string) bool { return !Qualifier.MatchString(Snake(l)) })
+	return !slices.ContainsFunc(levels, func(l string) bool { return !qualifier.MatchString(Snake(l)) })
 }
 
 // OwnWords drops the words before the quantity, so channel_1_temp_max becomes temp_max.

@@ -29,8 +29,8 @@ func PropertyOf(name string) string {
 			return ""
 		case PropertyWords()[stem], PropertyWords()[strings.TrimSuffix(stem, "s")], QuantityWord.MatchString(word):
 			return stem + end
-		case PropertyEnd.MatchString(stem):
-			return PropertyEnd.FindStringSubmatch(stem)[0] + end
+		case propertyEnd.MatchString(stem):
+			return propertyEnd.FindStringSubmatch(stem)[0] + end
 		case WhichWords()[word]: // ac1 is a machine
 			end = stem + end
 		case stem == "": // the word has only digits

@@ -68,7 +68,7 @@ var PlainKey = Compile(`^[\pL_$][\pL\d_$:\-]*$`)
 // MayBeHomonym reports whether a word from the vocabulary may also be the name of a device.
 func MayBeHomonym(name string) bool {
 	switch {
-	case MessageWord.MatchString(name) && !ActuatorName.MatchString(name):
+	case messageWord.MatchString(name) && !ActuatorName.MatchString(name):
 		return false
 	case AnyPlantTerm.MatchString(name), WhichWords()[Snake(name)], ProgramWords()[Snake(name)]:
 		return false
@@ -85,12 +85,12 @@ func AnyNamesQuantity(names map[string]bool) bool {
 
 // CalledAfterPurpose reports whether every name ends with the purpose of a detector or meter, as hall_motion does.
 func CalledAfterPurpose(names ...string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return !ByPurpose.MatchString(Snake(name)) })
+	return !slices.ContainsFunc(names, func(name string) bool { return !byPurpose.MatchString(Snake(name)) })
 }
 
 // MovesSlowly reports whether name is that of a measurement that no switch changes.
 func MovesSlowly(name string) bool {
-	return NamesQuantity(name) && !matchesAny(name, OftenZero, Diagnostic, BySwitch)
+	return NamesQuantity(name) && !matchesAny(name, OftenZero, Diagnostic, bySwitch)
 }
 
 // LevelName matches a named level of a topic pattern, such as {device}.
@@ -131,8 +131,8 @@ func MeasureOf(name string) string {
 
 // Multiple returns the factor that converts unit to base, or 0 if they are equal or differ in more than a prefix.
 func Multiple(unit, base string) float64 {
-	x := Prefixed.FindStringSubmatch(unit)
-	y := Prefixed.FindStringSubmatch(base)
+	x := prefixed.FindStringSubmatch(unit)
+	y := prefixed.FindStringSubmatch(base)
 	sameBase := x != nil && y != nil && x[2] == y[2]
 	if !sameBase || unit == base {
 		return 0
@@ -207,7 +207,7 @@ var UnixTime = Compile(`^1\d{9}(\d{3})?$`)
 // IsKind reports whether word names one specific kind of machine. Sensor and room do not, since they may measure
 // anything.
 func IsKind(word string) bool {
-	return MachineWord.MatchString(word) || ApplianceWord.MatchString(word)
+	return MachineWord.MatchString(word) || applianceWord.MatchString(word)
 }
 
 // AsInJSON matches a number in JSON's notation.
@@ -232,7 +232,7 @@ var (
 // EndsInID reports whether name has "id" appended without a separator, as in deviceid.
 func EndsInID(name string) bool {
 	stem, ok := strings.CutSuffix(name, "id")
-	if GluedID.MatchString(name) && !LikeID.MatchString(name) && !matchesAny(stem, TransientName, WorkTerm) {
+	if gluedID.MatchString(name) && !likeID.MatchString(name) && !matchesAny(stem, TransientName, WorkTerm) {
 		return true
 	}
 	return ok && len(stem) > 2 && DeviceWord.MatchString(stem)

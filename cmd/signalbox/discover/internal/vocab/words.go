@@ -102,7 +102,7 @@ func QuantitiesIn(names []string) int {
 
 // ArePoints reports whether all names are numbered registers of a controller, such as reg12.
 func ArePoints(names []string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return !PointName.MatchString(name) })
+	return !slices.ContainsFunc(names, func(name string) bool { return !pointName.MatchString(name) })
 }
 
 // OBIS matches the standard code for a measurement of a meter.
