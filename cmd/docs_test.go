@@ -170,6 +170,46 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 }
 
 var (
+	codePath = regexp.MustCompile("`((?:cmd|core|edge|engine|internal|raftstore|sinks|simulator)/[\\w/{},-]+(?:\\.go|\\.md)?)`")
+	braces   = regexp.MustCompile(`\{([^}]*)\}`)
+)
+
+// absentPaths lists the files and folders that a text names and dir does not have. It expands braces as a shell does.
+func absentPaths(dir, text string) (absent []string) {
+	for _, m := range codePath.FindAllStringSubmatch(text, -1) {
+		paths := []string{m[1]}
+		if choice := braces.FindStringSubmatch(m[1]); choice != nil {
+			paths = nil
+			for name := range strings.SplitSeq(choice[1], ",") {
+				paths = append(paths, strings.Replace(m[1], choice[0], name, 1))
+			}
+		}
+
+		for _, path := range paths {
+			if _, err := os.Stat(filepath.Join(dir, path)); err != nil {
+				absent = append(absent, path)
+			}
+		}
+	}
+	return absent
+}
+
+func TestArchitectureNamesPathsThatExist(t *testing.T) {
+	dir := root(t)
+	if got := absentPaths(dir, "`core/{fsm,nothing}`, `engine/purge.go`"); !slices.Equal(got, []string{"core/nothing"}) {
+		t.Fatalf("the check does not find what is missing: %q", got)
+	}
+
+	text, err := os.ReadFile(filepath.Join(dir, "docs", "ARCHITECTURE.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range absentPaths(dir, string(text)) {
+		t.Errorf("ARCHITECTURE.md names %s, which does not exist", path)
+	}
+}
+
+var (
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	fence   = regexp.MustCompile("(?ms)^```.*?^```$")
 	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)

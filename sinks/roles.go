@@ -7,7 +7,6 @@ import (
 )
 
 // A role is the set of capabilities that one kind of sink needs. DESIGN.md says what is lost without each of them.
-// A released role never gains a method: a new capability is a separate, optional interface.
 
 // Store is the node's own copy of all results, results.db. Queries, jobs, backups and resending read it.
 type Store interface {
