@@ -3,7 +3,6 @@ package core
 import (
 	"path/filepath"
 
-	"signalbox/core/deliver"
 	"signalbox/core/deliver/leftover"
 	"signalbox/core/deliver/purge"
 	"signalbox/sinks"

@@ -98,7 +98,7 @@ func TestForgetSparesAnAlertThatDevicesShare(t *testing.T) {
 	}
 
 	shown := before[0].Labels[slices.IndexFunc(before[0].Labels, func(l alert.Label) bool { return l.Name == "id" })]
-	_, err := s.Forget(s.t.Context(), "bus", map[string]string{"bus": shown.Value})
+	_, err := s.Forget(s.t.Context(), forgetting("bus", map[string]string{"bus": shown.Value}))
 	s.must(err)
 	if after, _, _ := s.nodes[1].Alerts(0); len(after) != 1 || after[0].Seq != before[0].Seq {
 		t.Errorf("after %s was forgotten, the alerts are %v, want %v", shown.Value, after, before)
