@@ -15,8 +15,8 @@ type Set struct {
 	Store Store
 }
 
-// Store names the sink for each duty of the node's store. A sinks.Store has all three duties, but sinks that were
-// written before that role may have only some. A field is nil if no sink has the duty, as when SQLite is disabled.
+// Store names the sink for each duty of the node's store. A sinks.Store has all three duties. A field is nil if no
+// sink has the duty, as when SQLite is disabled.
 type Store struct {
 	Queries *Sink // a Historian, which queries and jobs read
 	Resends *Sink // a RowStore, which fills the gaps of databases
