@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"signalbox/internal/lists"
@@ -166,6 +167,30 @@ func (s *Secrets) Error(err error) error {
 		return nil
 	}
 	return &concealed{text: s.Hide(err.Error()), cause: err}
+}
+
+// quotation matches a string as %q writes it.
+var quotation = regexp.MustCompile(`"(?:\\.|[^"\\])*"`)
+
+// InQuotes is like Error, but changes only what is in double quotes. It is for a parser's error, whose own words and
+// column names may also be in the URL.
+func (s *Secrets) InQuotes(err error) error {
+	if err == nil {
+		return nil
+	}
+
+	text := quotation.ReplaceAllStringFunc(err.Error(), func(quoted string) string {
+		inside, invalid := strconv.Unquote(quoted)
+		if invalid != nil {
+			return s.Hide(quoted)
+		}
+		inside = strings.TrimSuffix(inside, "…")
+		if hidden := s.Hide(inside); hidden != inside {
+			return strconv.Quote(hidden)
+		}
+		return quoted
+	})
+	return &concealed{text: text, cause: err}
 }
 
 type concealed struct {

@@ -125,7 +125,10 @@ func (d *httpDriver) fetch(ctx context.Context, r Request) (*column.Batch, error
 	if err != nil {
 		return nil, err
 	}
-	return readPages(pages, r)
+
+	// Some servers answer a wrong key with status 200 and a text that repeats the request.
+	rows, err := readPages(pages, r)
+	return rows, d.secrets().InQuotes(err)
 }
 
 // newRequest returns a GET request. It adds the login only for the source's host, and the configured headers only for

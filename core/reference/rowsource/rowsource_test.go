@@ -144,6 +144,23 @@ func TestHTTP(t *testing.T) {
 	}
 }
 
+func TestAResponseThatRepeatsTheRequestRevealsNoSecret(t *testing.T) {
+	key := strings.Repeat("sesame", 50)
+	for body, want := range map[string]string{
+		"No key " + key + " for /price?k=horse": `line 1: column "No key (hidden)`,
+		"No access to /price?k=horse":           `line 1: column "No access to /(hidden)?k=(hidden)" is not declared`,
+		"id,price\nerror,bad key " + key:        `line 2, column price: "bad key (hidden)" is not int`,
+		`[{"id": "error", "price": "horse"}]`:   `line 1, column price: "(hidden)" is not int`,
+		"id,price\n\"error\"horse,1":            `before "(hidden)"`,
+		"id,price\na,free":                      `line 2, column price: "free" is not int`,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }))
+		source := Config{URL: server.URL + "/price?k=horse", Headers: map[string]string{"X-Key": key}}
+		expect(t, newReader(t, source, "id string, price int", ""), "error: "+want)
+		server.Close()
+	}
+}
+
 func TestHTTPTimesNeedAZone(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, "due\n"+r.URL.Query().Get("due")+"\n")
