@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net/http"
 	"net/url"
 	"strings"
 	"sync"
@@ -21,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 
 	"signalbox/edge/source"
+	"signalbox/internal/conceal"
 )
 
 // requestTimeout ends a request on a link that has gone silent. An answer has at most 10 MB.
@@ -72,6 +74,7 @@ func (s *Source) read(ctx context.Context) error {
 	s.client = kinesis.NewFromConfig(conf, func(o *kinesis.Options) {
 		if e := s.at.Query().Get("endpoint"); e != "" {
 			o.BaseEndpoint = &e
+			o.HTTPClient = concealingClient{o.HTTPClient}
 		}
 	})
 
@@ -84,6 +87,14 @@ func (s *Source) read(ctx context.Context) error {
 		streams = list.StreamNames
 	}
 	return s.KeepEach(ctx, s.env.Log, streams, s.readStream)
+}
+
+// concealingClient keeps the path of the endpoint out of the errors of its requests.
+type concealingClient struct{ kinesis.HTTPClient }
+
+func (c concealingClient) Do(req *http.Request) (*http.Response, error) {
+	resp, err := c.HTTPClient.Do(req)
+	return resp, new(conceal.Secrets).Error(err)
 }
 
 func part(stream string, shard *string) string { return stream + "/" + aws.ToString(shard) }

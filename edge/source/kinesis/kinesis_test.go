@@ -234,3 +234,18 @@ func retention(t *testing.T, target sourcetest.Target) {
 		positions[name] = o.String()
 	}
 }
+
+func TestErrorsRevealNoPathOfTheEndpoint(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer server.Close()
+	s, err := Open(streamConfig(server.URL+"/SESAME", ""), source.Env{Look: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// Without topics, the source lists the streams, and returns the error of that.
+	s.(*Source).cfg.Topics = nil
+	if text := fmt.Sprint(s.(*Source).read(t.Context())); !strings.Contains(text, server.URL+"/(hidden)") {
+		t.Error(text)
+	}
+}

@@ -39,6 +39,7 @@ var ErrUnavailable = errors.New("the schema registry is unavailable")
 type Client struct {
 	api     *sr.Client
 	schemas map[uint32]*lookup
+	secrets conceal.Secrets // the library's errors quote the URL
 }
 
 // lookup is the request for one schema. The other fields are set before done is closed.
@@ -76,7 +77,9 @@ func New(address string, files certs.Files) (*Client, error) {
 	u.User = nil
 	u.RawQuery = ""
 	api, err := sr.NewClient(append(options, sr.URLs(u.String()))...)
-	return &Client{api: api, schemas: map[uint32]*lookup{}}, err
+	c := &Client{api: api, schemas: map[uint32]*lookup{}}
+	c.secrets.AddURL(address)
+	return c, err
 }
 
 // JSON decodes a payload. One without the registry's prefix is returned as it is.
@@ -166,7 +169,7 @@ func (c *Client) fetch(ctx context.Context, id uint32) (_ decoder, err error) {
 
 	schema, err := c.api.SchemaByID(ctx, int(id))
 	if err != nil {
-		return nil, classify(err)
+		return nil, classify(c.secrets.Error(err))
 	}
 
 	if schema.Type == sr.TypeJSON {
@@ -199,7 +202,7 @@ func (c *Client) references(ctx context.Context, schema sr.Schema, seen map[stri
 
 		used, err := c.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
 		if err != nil {
-			return nil, classify(err)
+			return nil, classify(c.secrets.Error(err))
 		}
 		inner, err := c.references(ctx, used.Schema, seen)
 		if err != nil {

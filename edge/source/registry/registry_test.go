@@ -86,3 +86,23 @@ func TestOnlyBadRecordsAreGivenUp(t *testing.T) {
 		t.Errorf("a wrong password: %v", err)
 	}
 }
+
+func TestErrorsRevealNoSecret(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/1") {
+			panic(http.ErrAbortHandler)
+		}
+		http.Error(w, "no route "+r.URL.Path, http.StatusForbidden)
+	}))
+	defer server.Close()
+	c, err := New(server.URL+"/SESAME", certs.Files{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for id := range uint32(2) {
+		if _, err := c.fetch(t.Context(), id); !errors.Is(err, ErrUnavailable) || strings.Contains(err.Error(), "SESAME") {
+			t.Errorf("schema %d: %v", id, err)
+		}
+	}
+}
