@@ -29,7 +29,8 @@ func (r *run) startBroker(cfg *mqtt.Config, agent string) error {
 	addr, loopback := address(cfg.Brokers[0])
 	switch {
 	case addr == "":
-		return advice(fmt.Sprintf("--broker starts a broker for an address like tcp://127.0.0.1:1883, not for %s", cfg.Brokers[0]))
+		return advice(fmt.Sprintf("--broker starts a broker for an address like tcp://127.0.0.1:1883, not for %s",
+			cfg.Redacted()[0]))
 	case !loopback && (cfg.Username == "" || cfg.Password == ""):
 		return advice(fmt.Sprintf("The embedded broker was not started, because anybody on the network could connect "+
 			"to %s. Write `mqtt.username` and `mqtt.password` into %s, and give them to the devices", addr, edgeFile))
