@@ -25,8 +25,8 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 		out = append(out, Place{"alerts", "all of them: a range deletes none"})
 	} else {
 		erased = c.State.Footprint(device).Tables
-		out = append(out, Place{"alerts", "those of rules that lack the key in by, or that were dropped before " +
-			"feature level 10; silences that name it"})
+		out = append(out, Place{"alerts", "those of rules that lack the key in by, convert it, replace its label, " +
+			"share it with another stream, or were dropped before feature level 10; silences that name it"})
 	}
 
 	for _, s := range c.sinks().All {
