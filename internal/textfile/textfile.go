@@ -61,7 +61,7 @@ func Lines(r io.Reader) io.Reader {
 	start, _ := text.Peek(4) // a later read reports any error again
 
 	// UTF-16 without a mark is valid UTF-8 as long as its characters are ASCII, but half of its bytes are zero.
-	if slices.ContainsFunc(start, func(c byte) bool { return c < '\t' }) {
+	if slices.ContainsFunc(start, isBinary) {
 		return readFunc(func([]byte) (int, error) { return 0, ErrNotText })
 	}
 
@@ -72,6 +72,9 @@ func Lines(r io.Reader) io.Reader {
 	}
 	return text
 }
+
+// isBinary reports whether c is a control character that text does not have, unlike white space and escape.
+func isBinary(c byte) bool { return c < '\t' || (c > '\r' && c < '\x1b') }
 
 const bufferBytes = 64 << 10
 

@@ -60,6 +60,9 @@ func TestLines(t *testing.T) {
 	if _, err := io.ReadAll(Lines(strings.NewReader("a\x00 \x00b\x00"))); !errors.Is(err, ErrNotText) {
 		t.Errorf("UTF-16 without a mark: %v", err)
 	}
+	if _, err := io.ReadAll(Lines(strings.NewReader("\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"))); !errors.Is(err, ErrNotText) {
+		t.Errorf("a workbook of an old Excel: %v", err)
+	}
 	long := strings.Repeat("x", 20_000) + "\n"
 	if n, err := Lines(strings.NewReader(long)).Read(make([]byte, bufferBytes)); n != len(long) {
 		t.Errorf("the first read has %d bytes of a long line: %v", n, err)
