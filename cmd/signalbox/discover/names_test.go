@@ -71,3 +71,13 @@ func TestShownColumnsHaveTheReading(t *testing.T) {
 		t.Errorf("%v\n%s", err, &shown)
 	}
 }
+
+// A stream may be named like a table of another stream, whichever of them is found first.
+func TestStreamNamedLikeATable(t *testing.T) {
+	for _, names := range [][2]string{{"pump", "pump_minutes"}, {"pump_minutes", "pump"}, {"pump_now", "pump"}} {
+		f := found(t, rounds(names[0]+`/dev101 {"runtime":4#.5,"starts":1#}`, names[1]+`/dev201 {"pressure":2.#,"flow":0.#}`), Options{})
+		if len(f.Streams) != 2 {
+			t.Errorf("%v: the streams are %v", names, f.StreamNames())
+		}
+	}
+}

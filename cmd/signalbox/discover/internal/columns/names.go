@@ -77,13 +77,16 @@ func (a *StreamNames) Unique(name string) string {
 	}
 	base := name
 	for n := 2; slices.ContainsFunc(a.Used, func(s string) bool {
-		tableCollides := s == name+model.NowTable || s+model.NowTable == name || s+model.MeanTable == name
-		return prose.Camel(vocab.Snake(s)) == prose.Camel(name) || tableCollides
+		return prose.Camel(vocab.Snake(s)) == prose.Camel(name) || isTableOf(s, name) || isTableOf(name, s)
 	}); n++ {
 		name = fmt.Sprintf("%s_%d", base, n)
 	}
 	a.Used = append(a.Used, name)
 	return name
+}
+
+func isTableOf(stream, name string) bool {
+	return name == stream+model.NowTable || name == stream+model.MeanTable
 }
 
 // existingMapping returns the first existing mapping with the same topic filter, or nil.
