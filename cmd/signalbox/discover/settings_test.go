@@ -243,3 +243,12 @@ func TestWhatFollowsASetting(t *testing.T) {
 		}
 	}
 }
+
+func TestColumnFromAnotherTopicIsRefused(t *testing.T) {
+	f := found(t, rounds("shop/dev101/temperature 20.#", "shop/dev101/humidity 4#.5",
+		"shop/dev102/temperature 21.#", "shop/dev102/humidity 5#.5"), Options{})
+	_, err := corrected(f, "--set shop.temperature.from=humidity")
+	if want := "`temperature` is filled from another topic, so it cannot be read from `humidity`"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}

@@ -194,9 +194,8 @@ func (pass *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error 
 	if len(having) > 0 {
 		if m := columnPath.FindStringSubmatch(s.Value); m != nil && columnNamed(having[0], m[2]) == nil &&
 			slices.ContainsFunc(drafts, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
-			return fmt.Errorf("column `%s` is filled from another topic, so it cannot be read from %s. To store that "+
-				"value, give it a new column name", m[2],
-				s.Column)
+			return fmt.Errorf("column `%s` is filled from another topic, so it cannot be read from `%s`. To store that "+
+				"value, give it a new column name", s.Column, m[2])
 		}
 		old = *columnNamed(having[0], s.Column)
 		drafts = having
