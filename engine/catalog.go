@@ -53,7 +53,7 @@ type relation struct {
 	lateRows Missed
 	// backlogs are the missed rows that wait for a repair.
 	backlogs  []Backlog
-	refreshed bool // see Plan.Refreshed
+	refreshed bool // provenance.sorted is valid
 	// boundCatalog is the catalog for which Engine.bindDeviceWatermarks last ran.
 	boundCatalog *catalog
 	quota        budget.Quota

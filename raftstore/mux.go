@@ -73,7 +73,7 @@ type MuxOptions struct {
 	Self Hello
 	TLS  TLS
 
-	// Log gets a warning about each node that is refused. If it is nil, Notice is used.
+	// Log gets a warning about each node that is refused.
 	Log *slog.Logger
 	// Panicked receives a panic during a handshake, which then only closes that connection. If it is nil, panics are
 	// not recovered.

@@ -55,8 +55,7 @@ type Options struct {
 	// OnFault is called once when this node must stop (a corrupt entry, a log that cannot be written).
 	OnFault func(error)
 
-	// Log gets a line every few seconds during a long replay at startup. If it is nil, OnProgress is used. Raft itself
-	// logs to LogOutput.
+	// Log gets a line every few seconds during a long replay at startup. Raft itself logs to LogOutput.
 	Log *slog.Logger
 }
 

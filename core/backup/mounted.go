@@ -15,7 +15,7 @@ import (
 // seenFile is the file in data_dir that remembers the backup folder.
 const seenFile = "backup-place.json"
 
-// seen is the content of seenFile: the backup folder as Mounted last found it.
+// seen is the content of seenFile: the backup folder as mounted last found it.
 type seen struct {
 	To    string `json:"to"`
 	Apart bool   `json:"apart"` // it was on another disk than data_dir
@@ -23,7 +23,7 @@ type seen struct {
 
 // mounted fails if the disk of a backup folder seems to be unmounted. Call it before writing a backup. Without its
 // disk, the folder looks missing or empty, and the backup would land on the very disk whose loss it is meant to
-// survive. To detect that, Mounted records the folder in data_dir, and whether it was on another disk.
+// survive. To detect that, mounted records the folder in data_dir, and whether it was on another disk.
 func mounted(in Place, dataDir string) error {
 	to, ok := in.(folder)
 	if !ok {

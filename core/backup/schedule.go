@@ -96,7 +96,7 @@ func (c *Schedule) backUp(ctx context.Context) (*api.BackupStatus, time.Duration
 		if err = c.save(ctx, place); err == nil {
 			all, err = c.listOwn(ctx, place)
 		}
-		// Call Mounted again to record the folder, which the first backup may just have created.
+		// Call mounted again to record the folder, which the first backup may just have created.
 		if err == nil {
 			err = mounted(place, c.DataDir)
 		}

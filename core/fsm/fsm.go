@@ -60,7 +60,7 @@ type Options struct {
 	// Observe sees every entry's output, valid only during the call; it must be quick.
 	Observe func(index uint64, time int64, out *engine.Output)
 
-	// Log gets what an operator should find in the log of every node. If it is nil, Notice is used.
+	// Log gets what an operator should find in the log of every node.
 	Log *slog.Logger
 
 	// History stores the engine's input. It may be nil.

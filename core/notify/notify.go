@@ -53,7 +53,7 @@ type Options struct {
 	ExternalURL string
 	// Transport sends HTTP requests. If it is nil, http.DefaultTransport is used.
 	Transport http.RoundTripper
-	// Log gets the log messages. If it is nil, Notice gets them.
+	// Log gets the log messages.
 	Log *slog.Logger
 
 	// Forgotten lists the forgotten devices, oldest first. If it is nil, their retained topics are not cleared.

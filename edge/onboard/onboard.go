@@ -72,7 +72,7 @@ type Runner struct {
 	// retry. reminded is when remind last published the retained alert states, or zero if all of them have to be
 	// published again.
 	synced, retry, reminded time.Time
-	remindedOn              uint64 // the result of Runner.connection at that remind
+	remindedOn              uint64 // the result of Publisher.Connection at that remind
 
 	// opened is when Open was called. It is zero once the rules know of this start. See noteRestart.
 	opened time.Time

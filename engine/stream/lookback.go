@@ -77,7 +77,7 @@ func (o *overOp) oldestInput(g int32, when int64) int64 {
 	return o.parts[g].first - o.ttl
 }
 
-// oldestInput returns the earliest time that this function reads for the next row of partition g, or Beginning.
+// oldestInput returns the earliest time that this function reads for the next row of partition g, or beginning.
 func (c *overCall) oldestInput(g int32, when int64) int64 {
 	back := c.lagRows
 	frame := &c.call.Frame

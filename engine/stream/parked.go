@@ -107,7 +107,7 @@ func (a *Agents) formerHolders() []holder {
 	return a.wasHolders.list
 }
 
-// Listed returns the agents as Certify got them: Behind, and those that are Holding. It must not be modified.
+// Listed returns the agents as Certify got them: Behind, and those that are holding. It must not be modified.
 func (a *Agents) Listed() []Behind {
 	if a.listed != nil {
 		return a.listed

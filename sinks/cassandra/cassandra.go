@@ -92,7 +92,7 @@ type Sink struct {
 	alerts []*layout // the current states, and the history
 
 	acked      ackedChanges
-	notices    sync.Map                    // messages for Notices, by Cassandra table
+	notices    sync.Map                    // messages for Conditions, by Cassandra table
 	side       *Sink                       // has a second session, for markers and other calls that must not wait for a write
 	scans      bookmark.Set[purgeProgress] // lets a failed purge resume
 	minTimeout time.Duration               // replaces Options.Timeout for statements if it is longer; see forScans

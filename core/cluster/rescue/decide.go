@@ -2,7 +2,7 @@
 // that has ended, or was lost and restored from a backup. During a repair the node keeps answering the other nodes, and
 // serves them the log entries that they lack.
 //
-// The decisions are made by functions without I/O: State.Plan and Search.Verdict. Unusable data is moved aside rather
+// The decisions are made by functions without I/O: State.Plan and Search.verdict. Unusable data is moved aside rather
 // than deleted. A node remains a voter only if it still knows how it has voted.
 package rescue
 

@@ -210,7 +210,7 @@ func (r *repair) others() (out []raftstore.Member) {
 }
 
 // fetchMissing fetches the missing log entries from the other nodes. It returns a message about what the node still
-// lacks, or "" if the log is complete. If no node can supply an entry, Search.Verdict decides from their answers
+// lacks, or "" if the log is complete. If no node can supply an entry, Search.verdict decides from their answers
 // whether the log may end before it.
 func (r *repair) fetchMissing(ctx context.Context) string {
 	for i := r.salvage.Missing(); i != 0; i = r.salvage.Missing() {
