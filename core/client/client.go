@@ -66,12 +66,14 @@ func NewWith(nodes string, a Access) *Client {
 		c.configErr = c.loadAccess(a, conf)
 	}
 
-	c.http = &http.Client{Timeout: 6 * time.Minute}
+	transport := http.DefaultTransport
 	if conf.RootCAs != nil {
-		c.http.Transport = &http.Transport{TLSClientConfig: conf, Proxy: http.ProxyFromEnvironment}
-	} else if c.token == "" {
-		c.http.Transport = &localKeys{next: http.DefaultTransport}
+		transport = &http.Transport{TLSClientConfig: conf, Proxy: http.ProxyFromEnvironment, ExpectContinueTimeout: time.Second}
 	}
+	if c.token == "" {
+		transport = &localKeys{next: transport}
+	}
+	c.http = &http.Client{Timeout: 6 * time.Minute, Transport: transport}
 
 	defaultScheme := "http://"
 	if conf.RootCAs != nil {

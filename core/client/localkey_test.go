@@ -1,11 +1,14 @@
 package client
 
 import (
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -83,5 +86,23 @@ func TestTheKeyOfAnotherNodeIsNotUsed(t *testing.T) {
 	err := postBytes(t, New(asked.URL), 10)
 	if err == nil || !strings.Contains(err.Error(), "a token is needed") || len(asked.seen) != 1 || len(other.seen) != 0 {
 		t.Errorf("the nodes saw %q and %q: %v", asked.seen, other.seen, err)
+	}
+}
+
+// The variable may be set for another cluster.
+func TestAClientWithACAFindsTheKey(t *testing.T) {
+	n := startKeyedNode(t)
+	secure := httptest.NewTLSServer(http.NotFoundHandler())
+	defer secure.Close()
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("SIGNALBOX_CA", ca)
+
+	for _, size := range []int{10, 20 << 20} {
+		if err := postBytes(t, New(n.URL), size); err != nil {
+			t.Errorf("%d bytes: %v", size, err)
+		}
 	}
 }
