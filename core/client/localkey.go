@@ -27,7 +27,8 @@ type localKeys struct {
 
 // RoundTrip implements http.RoundTripper.
 func (t *localKeys) RoundTrip(req *http.Request) (*http.Response, error) {
-	if req.URL.Scheme != "http" || !isLoopback(req.URL.Hostname()) {
+	redirected := req.Response != nil // a server has chosen the node and the route, and not the user
+	if redirected || req.URL.Scheme != "http" || !isLoopback(req.URL.Hostname()) {
 		return t.next.RoundTrip(req)
 	}
 

@@ -89,6 +89,16 @@ func TestTheKeyOfAnotherNodeIsNotUsed(t *testing.T) {
 	}
 }
 
+func TestARedirectDoesNotGetTheKey(t *testing.T) {
+	n := startKeyedNode(t)
+	other := httptest.NewServer(http.RedirectHandler(n.URL, http.StatusTemporaryRedirect))
+	defer other.Close()
+
+	if err := postBytes(t, New(other.URL), 10); err == nil || len(n.seen) != 1 {
+		t.Errorf("the node saw %q: %v", n.seen, err)
+	}
+}
+
 // The variable may be set for another cluster.
 func TestAClientWithACAFindsTheKey(t *testing.T) {
 	n := startKeyedNode(t)
