@@ -6,6 +6,8 @@ import (
 	"os"
 	"time"
 
+	"golang.org/x/term"
+
 	"signalbox/internal/routine"
 )
 
@@ -19,11 +21,16 @@ func (r *run) announceLogin(ctx context.Context, dataDir string) {
 	}
 
 	text := r.tokenHint(dataDir)
-	// systemd sets this variable if the output goes to the journal, whose readers need not be admins of Signalbox.
-	if os.Getenv("JOURNAL_STREAM") == "" {
+	if !mayReachJournal(os.Stdout) { // readers of the journal need not be admins of Signalbox
 		text = fmt.Sprintf("  login  as admin, once within an hour: %s\n", r.node.AdminLink()) + text
 	}
 	fmt.Fprintf(r.Out, "The web UI needs a login.\n%s\n", text)
+}
+
+// mayReachJournal reports whether what is written to out may end up in systemd's journal. systemd sets JOURNAL_STREAM
+// for its services, but the terminals of a desktop inherit that variable too.
+func mayReachJournal(out *os.File) bool {
+	return os.Getenv("JOURNAL_STREAM") != "" && !term.IsTerminal(int(out.Fd()))
 }
 
 // tokenHint returns the line that says how to create a token.
