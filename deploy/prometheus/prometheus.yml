@@ -7,16 +7,17 @@ rule_files: [rules.yml]
 scrape_configs:
   - job_name: signalbox-core
     # With certificates, from another machine, or once the cluster has a login: signalbox token create prometheus --role read
+    # authorization: {credentials_file: signalbox.token}
+    # With certificates, also:
     # scheme: https
     # tls_config: {ca_file: ca.pem}
-    # authorization: {credentials_file: signalbox.token}
     static_configs: [{targets: ["127.0.0.1:7400"]}]   # each node
 
   - job_name: signalbox-edge
     static_configs: [{targets: ["127.0.0.1:7480"]}]   # each agent: http in edge.yaml
 
   # A SELECT: columns with numbers, times or truth become metrics of their name, columns with text their labels.
-  # Ask one node only, and for one row of each device.
+  # Ask one node only, and for one row of each device. This job needs the same token and TLS settings as signalbox-core.
   - job_name: signalbox-tables
     metrics_path: /v1/query
     params:
