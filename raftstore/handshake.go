@@ -90,12 +90,15 @@ func readText(c io.Reader) ([]byte, error) {
 }
 
 // welcome answers a handshake, and reports whether the other node gets its channel. allowed says whether its
-// certificate permits that.
+// certificate permits that or, without TLS, its address.
 func (m *Mux) welcome(c io.Writer, ch Channel, from Hello, allowed bool) bool {
 	self := m.Self()
 	answer, notice := refusal(ch, from, self)
 	if !allowed {
 		answer = "its certificate is for no member of the cluster: signalbox cluster add NAME=HOST:PORT makes a new host known"
+		if m.server == nil {
+			answer = "nodes on other machines need TLS: signalbox cert node makes the certificates"
+		}
 		notice = fmt.Sprintf("%s is refused: %s", from, answer)
 	}
 	if notice != "" {

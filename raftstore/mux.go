@@ -270,7 +270,7 @@ func (m *Mux) drop(c net.Conn) {
 func (m *Mux) route(c net.Conn, known func()) {
 	defer known()
 	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
-	peerAllowed := true
+	peerAllowed := isFromThisMachine(c) // with TLS, the certificate decides instead
 
 	var first [1]byte
 	if _, err := io.ReadFull(c, first[:]); err != nil {
@@ -338,6 +338,13 @@ func (m *Mux) route(c net.Conn, known func()) {
 	}
 	// net/http immediately closes a *tls.Conn whose ALPN protocol it does not know, so hide the type.
 	m.peer.push(struct{ net.Conn }{c})
+}
+
+// isFromThisMachine reports whether a connection comes from loopback, or from the address at which it arrived.
+func isFromThisMachine(c net.Conn) bool {
+	from, _ := c.RemoteAddr().(*net.TCPAddr)
+	to, _ := c.LocalAddr().(*net.TCPAddr)
+	return from != nil && (from.IP.IsLoopback() || (to != nil && from.IP.Equal(to.IP)))
 }
 
 // handOver passes a client connection to a listener. read is the bytes that route has consumed, which the listener gets

@@ -103,3 +103,40 @@ func TestSilentConnectionsKeepNobodyOut(t *testing.T) {
 		t.Errorf("%d refused are counted", n)
 	}
 }
+
+// distantListener makes its connections appear to come from another machine.
+type distantListener struct{ net.Listener }
+
+func (l distantListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return distantConn{c}, err
+}
+
+type distantConn struct{ net.Conn }
+
+func (distantConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 7), Port: 1} }
+
+// With the setting http: plain, a port without TLS is open to the network.
+func TestWithoutTLSOnlyThisMachineMayActAsANode(t *testing.T) {
+	for _, distant := range []bool{false, true} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if distant {
+			l = distantListener{l}
+		}
+		m := NewMux(l, MuxOptions{PlainHTTP: true})
+		defer m.Close()
+
+		for _, ch := range []Channel{ChannelPeer, ChannelRaft} {
+			c, err := m.dial(t.Context(), l.Addr().String(), ch, "")
+			if err == nil {
+				defer c.Close()
+			}
+			if refused := err != nil; refused != distant {
+				t.Errorf("channel %c, from another machine %v: %v", ch, distant, err)
+			}
+		}
+	}
+}
