@@ -320,7 +320,11 @@ func (e *Engine) captureParts(s *Snapshot) error {
 			pipe := r.pipe.ReadView(s.held.lock)
 			s.held.releases = append(s.held.releases, pipe.Release)
 			view := r.results.View()
-			later(pipe.Write)
+			if e.features().Has(feature.StateSections) {
+				later(func(s *codec.Writer) { s.Section(pipe.Write) })
+			} else {
+				later(pipe.Write)
+			}
 			later(func(s *codec.Writer) { view.Save(s) })
 			// A table without $late stores an empty ring, so that all streaming tables have the same layout.
 			ring(cmp.Or(r.late, newRing(rejectedSchema, 0)))
@@ -521,7 +525,11 @@ func (e *Engine) decodeRelation(d *codec.Reader) error {
 		r.refreshed = x.refreshed
 		r.backlogs = x.backlogs
 		r.provenance = x.provenance
-		r.pipe.Load(d)
+		if e.features().Has(feature.StateSections) {
+			d.Section(r.pipe.Load)
+		} else {
+			r.pipe.Load(d)
+		}
 		r.results.EvictedUpTo = x.results.EvictedUpTo
 		r.results.Load(d)
 		// If the table has no $late, the stored ring is read and discarded.

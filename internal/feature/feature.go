@@ -364,4 +364,6 @@ const (
 	// ForgottenAlerts lets forget find a device's alerts by every label that copies its key, also in former rules, and
 	// erase them from the outbox.
 	ForgottenAlerts Feature = 10*perLevel + iota
+	// StateSections stores the operator state of a table with its length, so that it can be skipped without the plan.
+	StateSections
 )
