@@ -225,6 +225,17 @@ func (c *cluster) stop(m *member) {
 	m.cancel = nil
 }
 
+// crash stops a node without the snapshot of a clean stop, so that its next start needs the log.
+func (c *cluster) crash(m *member) {
+	errCrash := errors.New("crash")
+	m.node.EndRun(errCrash)
+	if err := <-m.done; !errors.Is(err, errCrash) {
+		c.t.Errorf("the node has ended with %v", err)
+	}
+	m.cancel()
+	m.cancel = nil
+}
+
 func (c *cluster) status(m *member) (s api.Status, err error) {
 	res, err := m.asAdmin().Get("http://" + m.cfg.Listen + "/v1/status")
 	if err != nil {

@@ -317,8 +317,8 @@ type parts struct {
 	historyRepair *peercopy.HistoryRepair
 
 	// Signals. Each channel buffers one value.
-	fault          chan error // the reason to end this run
-	snapshotWanted chan struct{}
+	fault  chan error    // the reason to end this run
+	raised chan struct{} // the feature level has risen
 }
 
 // run opens the node's parts, serves until ctx ends or a fault occurs, and closes them.
@@ -370,7 +370,7 @@ func (n *Node) run(ctx context.Context) error {
 	spawn(func(ctx context.Context) { p.proposer.Tick(ctx, n.cfg.TickEvery) })
 	spawn(func(ctx context.Context) { p.agents.WatchIdle(ctx, n.cfg.IdleTimeout, p.machine.Batches) })
 	spawn(func(ctx context.Context) { n.watchNodes(ctx, p) })
-	spawn(func(ctx context.Context) { n.snapshotWhenWanted(ctx, p) })
+	spawn(func(ctx context.Context) { n.snapshotAfterRaises(ctx, p) })
 
 	if p.history != nil {
 		spawn(func(ctx context.Context) { n.keepHistory(ctx, p) })
@@ -390,7 +390,7 @@ func (n *Node) run(ctx context.Context) error {
 		err = nil
 	case err = <-p.fault:
 	}
-	n.stop(p, cancel, &wg)
+	n.stop(p, cancel, &wg, err)
 
 	if err != nil && errors.Is(err, raftstore.ErrStopped) {
 		return fmt.Errorf("%w from its snapshot, because the state is undefined: %w", errRestart, err)
@@ -401,8 +401,9 @@ func (n *Node) run(ctx context.Context) error {
 const stopTimeout = 5 * time.Second
 
 // stop shuts the node down from the outside in. It disconnects agents and clients first, and transfers the leadership
-// while the port is still open. Then it closes the ports and the files.
-func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup) {
+// while the port is still open. Then it closes the ports and the files. fault is why the run ends, or nil if it was
+// asked to.
+func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup, fault error) {
 	p.agents.Close()
 	p.events.Close()
 	p.postgres.Close()
@@ -410,7 +411,11 @@ func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup) {
 
 	cancel()
 	wg.Wait()
-	if err := p.store.Close(); err != nil {
+	closeStore := p.store.Stop
+	if fault != nil {
+		closeStore = p.store.Close // the state may be wrong, so it must not replace the log
+	}
+	if err := closeStore(); err != nil {
 		n.log.Error("cannot close the Raft log", "error", err)
 	}
 
@@ -484,7 +489,7 @@ func (n *Node) open() (_ *parts, err error) {
 	}
 
 	p := &parts{restored: restored, fault: make(chan error, 1), events: &api.Events{}, inProcess: newPipeListener()}
-	p.snapshotWanted = make(chan struct{}, 1)
+	p.raised = make(chan struct{}, 1)
 	if err := restored.DropUnusedHistory(id); err != nil {
 		return nil, err
 	}

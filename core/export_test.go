@@ -67,3 +67,6 @@ func (n *Node) WithoutSockets() (dial func() net.Conn) {
 type loopback struct{ net.Conn }
 
 func (loopback) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+
+// EndRun ends the run of a node as a fault does, which leaves the log without a last snapshot.
+func (n *Node) EndRun(why error) { n.running().endRun(why) }

@@ -127,17 +127,19 @@ func (n *Node) limitConditions(p *parts) []condition.Condition {
 		n.cfg.NodeID, changes, strings.Join(others, ", "))}
 }
 
-// snapshotWhenWanted takes one snapshot when the state machine asks for it after an upgrade. Entries of an earlier
-// release are replayed with the configured limits, so without the snapshot a later change of those would alter the
-// replay.
-func (n *Node) snapshotWhenWanted(ctx context.Context, p *parts) {
-	select {
-	case <-ctx.Done():
-		return
-	case <-p.snapshotWanted:
-	}
-	if err := p.store.Snapshot(); err != nil {
-		n.log.Warn("no snapshot after the upgrade; keep max_keys, max_agents and idle_timeout until the next one",
-			"error", err)
+// snapshotAfterRaises takes a snapshot whenever the feature level has risen, so that no later start replays entries of
+// the former level.
+func (n *Node) snapshotAfterRaises(ctx context.Context, p *parts) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.raised:
+		}
+
+		if err := p.store.Snapshot(); err != nil {
+			n.log.Warn("no snapshot after the upgrade; keep max_keys, max_agents and idle_timeout until the next one",
+				"error", err)
+		}
 	}
 }

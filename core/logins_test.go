@@ -214,7 +214,8 @@ func TestAStartingNodeRefusesNoValidLogin(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	m := c.leader()
-	token := createToken(t, m, "ann", auth.Read).Secret
+	c.stop(m) // so that its snapshot lacks the token
+	token := createToken(t, c.leader(), "ann", auth.Read).Secret
 	for _, m := range c.members {
 		c.stop(m)
 	}

@@ -72,9 +72,9 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 		Now:      p.now,
 
 		Conditions: p.conditions.List,
-		SnapshotWanted: func() {
+		Raised: func() {
 			select {
-			case p.snapshotWanted <- struct{}{}:
+			case p.raised <- struct{}{}:
 			default:
 			}
 		},

@@ -45,7 +45,7 @@ func (c *cluster) fill() {
 	for {
 		c.sameChain()
 		for _, m := range c.members {
-			c.stop(m)
+			c.crash(m)
 		}
 		if c.lastEntryTwice() {
 			return

@@ -63,6 +63,7 @@ type Options struct {
 const (
 	commitTimeout   = 100 * time.Millisecond // an idle leader sends followers the commit index this often
 	transferTimeout = 2 * time.Second        // a closing leader waits this long for its successor
+	snapshotTimeout = 10 * time.Second       // then Stop waits this long for its snapshot
 	shutdownTimeout = 10 * time.Second       // then this long for the library to stop; a crash is safe at any time
 )
 
@@ -344,7 +345,22 @@ func (s *Store) Snapshot() error {
 }
 
 // Close hands leadership over if there is another member, stops the node and closes its stores.
-func (s *Store) Close() error {
+func (s *Store) Close() error { return s.close(func() {}) }
+
+// Stop is like Close, but takes a snapshot after the last entry that this node applies. The next start then has no log
+// to replay, which matters most if it runs another release. A snapshot that fails or takes too long is only logged.
+func (s *Store) Stop() error {
+	return s.close(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), snapshotTimeout)
+		defer cancel()
+		if err := await(ctx, s.raft.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+			logging.OrDiscard(s.opts.Log).Warn("no snapshot at the stop, so the next start replays the log", "error", err)
+		}
+	})
+}
+
+// close stops the node. It calls disconnected once no further entry can arrive, while Raft still runs.
+func (s *Store) close(disconnected func()) error {
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()
@@ -356,11 +372,6 @@ func (s *Store) Close() error {
 	if s.IsLeader() && len(s.Members()) > 1 {
 		within(transferTimeout, s.raft.LeadershipTransfer())
 	}
-	return s.kill()
-}
-
-// kill stops the node without handing leadership over. To the other nodes it looks like a crash.
-func (s *Store) kill() error {
 	s.setReady(context.Background(), false)
 
 	// Close the transport first. While a disk hangs, Raft does not stop, and its heartbeats would keep the other nodes
@@ -369,6 +380,7 @@ func (s *Store) kill() error {
 	if c, ok := s.trans.(io.Closer); ok {
 		err = c.Close()
 	}
+	disconnected()
 
 	stopped := within(shutdownTimeout, s.raft.Shutdown())
 	close(s.stop)

@@ -68,8 +68,8 @@ type Options struct {
 
 	// Diverged is called when this node's state begins to differ from the leader's; it must be quick.
 	Diverged func(problem string)
-	// SnapshotWanted is called when a replay of the entries so far would depend on these Options; it must be quick.
-	SnapshotWanted func()
+	// Raised is called when the feature level of a cluster with declarations has risen. It must be quick.
+	Raised func()
 
 	// Now returns the current time for ad hoc queries, given the tick of the last entry (µs). If it is nil, they use
 	// the time of that entry.
@@ -570,4 +570,7 @@ func (m *Machine) raise(level int) {
 	}
 	s.host.log.Info(fmt.Sprintf("feature level %d begins (log index %d): "+
 		"programs of older releases can't read this node's data any more", level, s.index), "index", s.index)
+	if m.opts.Raised != nil {
+		m.opts.Raised()
+	}
 }

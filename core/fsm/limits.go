@@ -64,12 +64,7 @@ func (m *Machine) limitsItem(data []byte) error {
 		return errors.New("limits must be positive, and need feature level 8")
 	}
 
-	// Earlier entries were applied with this node's options. A snapshot ensures that they are not replayed with others.
-	upgraded := s.limits == Limits{} && len(s.engine.Tables()) > 0
 	s.limits = l
 	m.useLimits(s)
-	if upgraded && m.opts.SnapshotWanted != nil {
-		m.opts.SnapshotWanted()
-	}
 	return nil
 }
