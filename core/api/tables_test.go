@@ -21,7 +21,7 @@ FROM STREAM f WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1
 		t.Fatal(err)
 	}
 	w := httptest.NewRecorder()
-	handler((&Server{Tables: e.Tables}).newReader(engine.Restriction{}, nil).tables).ServeHTTP(w, nil)
+	handler((&Server{Tables: e.Tables, State: asked{}}).newReader(engine.Restriction{}, nil).tables).ServeHTTP(w, nil)
 	var got []Table
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil {
 		t.Fatal(err)
