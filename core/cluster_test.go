@@ -288,9 +288,24 @@ func (c *cluster) post(m *member, path string, body any) (int, string) {
 	return c.send(m, path, "application/json", b)
 }
 
+// postWithoutLogin is for a cluster that has never had a login, which records such a caller as local.
+func (c *cluster) postWithoutLogin(m *member, path string, body any) (int, string) {
+	c.t.Helper()
+	b, err := json.Marshal(body)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return c.sendWith(&http.Client{Timeout: patience}, m, path, "application/json", b)
+}
+
 func (c *cluster) send(m *member, path, kind string, body []byte) (int, string) {
 	c.t.Helper()
-	res, err := m.asAdmin().Post("http://"+m.cfg.Listen+path, kind, bytes.NewReader(body))
+	return c.sendWith(m.asAdmin(), m, path, kind, body)
+}
+
+func (c *cluster) sendWith(web *http.Client, m *member, path, kind string, body []byte) (int, string) {
+	c.t.Helper()
+	res, err := web.Post("http://"+m.cfg.Listen+path, kind, bytes.NewReader(body))
 	if err != nil {
 		c.t.Fatal(err)
 	}

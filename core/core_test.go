@@ -331,7 +331,7 @@ func (c *cluster) actionsFor(m *member) {
 		{api.Action{Do: "ack", Match: []string{"bus=nobody"}}, "no alert that is pending"},
 		{api.Action{Do: "silence", Match: []string{"alertname=full"}, For: "2 moons"}, "is not a duration"},
 	} {
-		if _, body := c.post(m, "/v1/alerts", x.do); !strings.Contains(body, x.says) {
+		if _, body := c.postWithoutLogin(m, "/v1/alerts", x.do); !strings.Contains(body, x.says) {
 			c.t.Errorf("%+v: %s", x.do, body)
 		}
 	}

@@ -36,7 +36,7 @@ func TestAnAgentIsRetiredOverTheAPI(t *testing.T) {
 	}
 	expects("both are expected", 2, "")
 	for i, m := range c.members { // any node takes it; again changes nothing
-		code, body := c.post(m, "/v1/agents/retire", map[string]string{"agent": "depot/2"})
+		code, body := c.postWithoutLogin(m, "/v1/agents/retire", map[string]string{"agent": "depot/2"})
 		if code != 200 || !strings.Contains(body, `"agent":"depot/2"`) || (i > 0) != strings.Contains(body, "retired already") {
 			t.Fatalf("time %d: %d %s", i, code, body)
 		}
