@@ -105,7 +105,7 @@ func (r *reducer) describe(report *wire.Report, l *link) {
 			failingDevices(r.view.Failing, r.clock.now()))
 	}
 
-	report.Problem = cmp.Or(report.Problem, r.coreProblem(l), r.unseen.Problem())
+	report.Problem = cmp.Or(report.Problem, r.coreProblem(l), r.unseen.Problem(), r.view.Uncorrected)
 	if r.view.Failed > 0 && report.DecodeError == "" {
 		report.DecodeError = "reduce: " + r.view.Failure
 	}

@@ -1,29 +1,23 @@
 package reduce
 
 import (
-	"bytes"
 	"errors"
 	"math"
-	"slices"
 
 	"signalbox/edge/reduce/reducesql"
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
-	"signalbox/engine"
 	"signalbox/engine/column/codec"
 )
 
 const checkpointFile = "checkpoint"
 
 // checkpoint is the stored form of a machine, in which the program is text and each engine is a snapshot. The file has
-// three frames: Fields, laterFields and deviceFields.
+// four frames: Fields, laterFields, deviceFields and levelFields.
 type checkpoint struct {
 	*machine
 	setting wire.Reduce
 	saved   []savedVersion
-
-	// lostOnRollback is stored where release 0.6.0 expects machine.lost, so that release reports it as a gap.
-	lostOnRollback wire.Gap
 }
 
 // savedVersion is the stored form of a version.
@@ -42,7 +36,7 @@ func (c *checkpoint) Fields(f *wire.Fields) {
 	f.String(&c.counts.Failure, &c.suspended)
 	f.Strings(&c.sent)
 	f.Int(&c.clock)
-	c.lostOnRollback.Fields(f)
+	c.lost.Fields(f)
 
 	wire.List(f, &c.inputs, math.MaxInt, "streams", func(in **input) {
 		if *in == nil {
@@ -66,8 +60,8 @@ func (c *checkpoint) Fields(f *wire.Fields) {
 	})
 }
 
-// laterFields passes the fields that release 0.6.0 does not know. They are the second frame of the file, which that
-// release ignores.
+// laterFields passes the second frame of the file, which release 0.6.0 did not write. Its gap replaces that of the first
+// frame, where releases 0.7.0 to 0.9.0 stored one that only 0.6.0 should see.
 func (c *checkpoint) laterFields(f *wire.Fields) {
 	f.String(&c.setting.Late)
 	c.lost.Fields(f)
@@ -89,15 +83,17 @@ func (c *checkpoint) deviceFields(f *wire.Fields) {
 	}
 }
 
-// encode returns the content of the checkpoint file. last marks the final checkpoint before a stop. Any other
-// checkpoint may be followed by outputs that release 0.6.0 would replay differently, so it holds a gap that only that
-// release sees.
-func (m *machine) encode(last bool) ([]byte, error) {
-	c := checkpoint{machine: m, setting: m.program.Setting, lostOnRollback: m.lost}
-	if differs := !last && !m.legacy() && len(m.versions) > 0; differs && m.lost.Reason == "" {
-		c.lostOnRollback = wire.Gap{Reason: gapRollback, From: m.clock * 1000, To: m.clock * 1000}
-	}
+// levelFields passes the fourth frame of the file, which release 0.9.0 ignores and does not write.
+func (c *checkpoint) levelFields(f *wire.Fields) { f.Bool(&c.corrects) }
 
+// laterFrames lists the frames after the first.
+func (c *checkpoint) laterFrames() []wire.RecordFunc {
+	return []wire.RecordFunc{c.laterFields, c.deviceFields, c.levelFields}
+}
+
+// encode returns the content of the checkpoint file.
+func (m *machine) encode() ([]byte, error) {
+	c := checkpoint{machine: m, setting: m.program.Setting}
 	for _, v := range m.versions {
 		snapshot, err := v.snapshot()
 		if err != nil {
@@ -107,7 +103,11 @@ func (m *machine) encode(last bool) ([]byte, error) {
 		c.saved = append(c.saved, savedVersion{*v, v.Name, v.Script, snapshot, sampling})
 	}
 
-	return slices.Concat(frame(&c), frame(wire.RecordFunc(c.laterFields)), frame(wire.RecordFunc(c.deviceFields))), nil
+	b := frame(&c)
+	for _, fields := range c.laterFrames() {
+		b = append(b, frame(fields)...)
+	}
+	return b, nil
 }
 
 // decodeMachine restores a machine from the content of the checkpoint file.
@@ -123,10 +123,9 @@ func decodeMachine(b []byte) (*machine, error) {
 		c.saved[i].last = lastSamples{}
 		c.saved[i].early.devices = map[uint64]*deviceProgress{}
 	}
-	c.lost = c.lostOnRollback
 
 	rest := b[headerBytes+len(first):]
-	for _, fields := range []wire.RecordFunc{c.laterFields, c.deviceFields} {
+	for _, fields := range c.laterFrames() {
 		if len(rest) == 0 { // an earlier release wrote the file, without the remaining frames
 			break
 		}
@@ -146,7 +145,7 @@ func decodeMachine(b []byte) (*machine, error) {
 		v.Table = p.Table(saved.name)
 		v.Script = saved.script
 
-		if v.engine, err = engine.Restore(bytes.NewReader(saved.snapshot), reducesql.EngineOptions()); err != nil {
+		if v.engine, err = restoreEngine(saved.snapshot); err != nil {
 			return nil, err
 		}
 		if len(saved.sampling) > 0 {

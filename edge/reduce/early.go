@@ -1,7 +1,6 @@
 package reduce
 
 import (
-	"bytes"
 	"math"
 	"slices"
 
@@ -180,7 +179,7 @@ func (v *version) preview(watermark, clock int64) (rows []*column.Batch, low int
 	}
 	trial := *v
 	trial.early.sent = slices.Clone(v.early.sent)
-	trial.engine, err = engine.Restore(bytes.NewReader(snapshot), reducesql.EngineOptions())
+	trial.engine, err = restoreEngine(snapshot)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -12,6 +12,8 @@ import (
 // For example, a table with windows of one minute is changed to five minutes at 10:02. The old version then ends at
 // 10:05, where its successor begins. Both run until the watermark has passed 10:05, and handOver then removes the
 // old one.
+//
+// A correction that changes the plan of a table counts as such an edit, although the SQL stays the same.
 
 // install switches to another program. A table that is removed, or cannot keep its state, keeps running until a window
 // boundary.
@@ -25,11 +27,16 @@ func (m *machine) install(p *reducesql.Program) error {
 	}
 
 	m.program = p
+	if m.corrects {
+		for _, v := range m.versions {
+			v.raise()
+		}
+	}
 
 	// Drop the changed or removed versions that have not begun.
 	m.versions = slices.DeleteFunc(m.versions, func(v *version) bool {
 		next := p.Table(v.Name)
-		unchanged := next != nil && next.Script == v.Script
+		unchanged := next != nil && m.runs(v, next)
 		return !unchanged && (!v.started || v.from > m.reached(v))
 	})
 
@@ -75,12 +82,12 @@ func (m *machine) installTable(t *reducesql.Table) error {
 		old = list[len(list)-1]
 	}
 	running := old != nil && old.until > m.reached(old)
-	if running && old.edit(t) {
+	if running && m.edit(old, t) {
 		old.until = never
 		return nil
 	}
 
-	v, err := newVersion(t)
+	v, err := m.newVersion(t)
 	if err != nil {
 		return err
 	}
@@ -116,7 +123,7 @@ func (m *machine) abandon(v *version) error {
 		}
 
 		// Otherwise it starts with an empty engine, without the samples that both versions have seen.
-		empty, err := newVersion(next.Table)
+		empty, err := m.newVersion(next.Table)
 		if err != nil {
 			return err
 		}

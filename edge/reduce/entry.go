@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math"
+	"strconv"
 
 	"signalbox/edge/reduce/reducesql"
 	"signalbox/edge/spool"
@@ -34,7 +35,8 @@ type Entry struct {
 	// are durable. See Reducer.Confirm.
 	Tentative bool
 
-	before uint64 // the number of samples in all earlier entries, so that missing ones can be counted
+	before   uint64 // the number of samples in all earlier entries, so that missing ones can be counted
+	corrects bool   // the setting switches on machine.corrects
 }
 
 // Fields implements wire.Record.
@@ -56,24 +58,35 @@ func (e *Entry) Fields(f *wire.Fields) {
 	}
 }
 
-// partLate is the position under which the setting "late" is stored. Release 0.6.0 rejects unknown fields, but ignores
-// the positions of an entry without samples. So the keys of a setting that it does not know are stored as positions.
-const partLate = "late"
+// Earlier releases reject unknown fields, but ignore the positions of an entry without samples. So what was added to a
+// setting after release 0.6.0 is stored as positions, under these names.
+const (
+	partLate  = "late"
+	partLevel = "level" // reducesql.RunLevel; releases up to 0.9.0 do not write it
+)
 
-// storeLaterKeys copies the keys of the setting that release 0.6.0 does not know to the positions. It spells out the
-// default of late, because an empty value marks a setting that 0.6.0 has written.
+// storeLaterKeys marks a setting as written by this release, and fills in its positions. It spells out the default of
+// late, because an empty value marks a setting that 0.6.0 has written.
 func (e *Entry) storeLaterKeys() {
-	if e.Setting != nil {
-		e.Setting = new(*e.Setting)
-		e.Setting.Late = cmp.Or(e.Setting.Late, reducesql.LateDrop)
-		e.Positions = spool.Positions{{Source: positionSource, Part: partLate, At: e.Setting.Late}}
+	if e.Setting == nil {
+		return
+	}
+
+	e.Setting = new(*e.Setting)
+	e.Setting.Late = cmp.Or(e.Setting.Late, reducesql.LateDrop)
+	e.corrects = true
+	e.Positions = spool.Positions{
+		{Source: positionSource, Part: partLate, At: e.Setting.Late},
+		{Source: positionSource, Part: partLevel, At: strconv.Itoa(reducesql.RunLevel)},
 	}
 }
 
 // loadLaterKeys is the inverse of storeLaterKeys.
 func (e *Entry) loadLaterKeys() {
 	if e.Setting != nil {
-		e.Setting.Late = e.Positions.Of(positionSource)[partLate]
+		stored := e.Positions.Of(positionSource)
+		e.Setting.Late = stored[partLate]
+		e.corrects = stored[partLevel] != ""
 	}
 }
 

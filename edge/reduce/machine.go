@@ -36,6 +36,10 @@ type machine struct {
 	setAt   uint64   // the number of the entry that installed program
 	sent    []string // the setting "send", as it was when the current entry was written
 
+	// corrects is set if the tables of program run at reducesql.RunLevel. It is not set under a setting that a release
+	// up to 0.9.0 wrote, whose entries must give the outputs that they gave there.
+	corrects bool
+
 	// versions has the running versions of all tables. Those of one table are in order of time, and only the last one
 	// can be without an end.
 	versions []*version
@@ -86,6 +90,7 @@ func (m *machine) input(stream string) *input {
 // apply gives a step to every version.
 func (m *machine) apply(s *step) error {
 	if slices.ContainsFunc(m.inputs, func(in *input) bool { return s.clock < in.low-maxSetBack }) {
+		s.startedOver = true
 		if err := m.startOver(); err != nil {
 			return err
 		}

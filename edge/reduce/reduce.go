@@ -64,6 +64,8 @@ type View struct {
 	Failing []FailureRun
 	Counts
 
+	Uncorrected string // see reducesql.Program.Uncorrected
+
 	Suspended  string // why no sample is processed until the setting changes, or ""
 	Entry      uint64 // the number of the last entry that was processed
 	Running    bool   // some table has started, and needs entries that advance the clock

@@ -73,6 +73,7 @@ type rig struct {
 	full        bool  // the spool takes no rows
 	mixed       bool  // messages also give other readings
 	unordered   bool  // samples come behind the watermark
+	former      bool  // settings are written as by release 0.9.0
 
 	sent      []reading
 	others    int
@@ -128,7 +129,18 @@ func (g *rig) powerCut(wrong int64) {
 
 func (g *rig) append(e *Entry) {
 	e.Number = g.Last() + 1
-	g.must(g.Append(e))
+	if !g.former || e.Setting == nil {
+		g.must(g.Append(e))
+		return
+	}
+
+	e.storeLaterKeys()
+	e.Positions = slices.DeleteFunc(e.Positions, func(p spool.Position) bool { return p.Part == partLevel })
+	e.loadLaterKeys()
+	g.must(g.journal.append(e))
+	g.must(g.journal.sync(e.Number))
+	g.Confirm(e)
+	g.order(func(o *orders) { o.setting = e })
 }
 
 func (g *rig) edit(sql string) {
@@ -207,6 +219,9 @@ func (g *rig) promised(table string) int64 {
 	unbounded := []string{"trips", "trip_counts", "peaks"}
 	if g.setting.Late == reducesql.LateKeep || g.unordered || slices.Contains(unbounded, table) {
 		return 0
+	}
+	if g.former { // the frontier of level 6 can be ahead by less than a millisecond
+		return g.frontiers[table] - 1e6
 	}
 	return g.frontiers[table]
 }

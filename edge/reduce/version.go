@@ -9,6 +9,7 @@ import (
 	"signalbox/edge/reduce/reducesql"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
 )
@@ -45,11 +46,34 @@ type version struct {
 	failing failureRuns
 }
 
-func newVersion(t *reducesql.Table) (*version, error) {
-	v := &version{Table: t, engine: engine.New(reducesql.EngineOptions()), from: always, until: never}
+// newVersion returns a version with an empty engine.
+func (m *machine) newVersion(t *reducesql.Table) (*version, error) {
+	level := reducesql.CheckLevel
+	if m.corrects {
+		level = t.PlanLevel()
+	}
+
+	v := &version{Table: t, engine: engine.New(reducesql.EngineOptions(level)), from: always, until: never}
 	v.last = lastSamples{}
 	v.early.devices = map[uint64]*deviceProgress{}
-	return v, v.engine.Execute(t.Script)
+	err := v.engine.Execute(t.Script)
+	if err == nil && m.corrects {
+		v.raise()
+	}
+	return v, err
+}
+
+// raise gives the version the corrections that need no new plan.
+func (v *version) raise() {
+	// The engine may rebuild its operators from their stored state, which lacks these fields.
+	sampling := codec.Appended(nil, v.engine.SamplingFields)
+	v.engine.Raise(max(v.engine.Level(), reducesql.RunLevel))
+	v.engine.SamplingFields(&codec.Fields{R: codec.NewReader(sampling, "sampling")})
+}
+
+// restoreEngine reads the result of version.snapshot. The engine gets the level that the snapshot has.
+func restoreEngine(snapshot []byte) (*engine.Engine, error) {
+	return engine.Restore(bytes.NewReader(snapshot), reducesql.EngineOptions(reducesql.RunLevel))
 }
 
 func (v *version) reads(b *column.Batch) bool { return reducesql.Contains(v.Streams, b.Schema.Name) }
@@ -177,11 +201,28 @@ func (v *version) frontier() (low, bound int64) {
 	return low, v.hold
 }
 
-// edit switches the version to another definition of its table, provided that the open windows mean the same in it. It
-// reports whether it has done so.
-func (v *version) edit(t *reducesql.Table) bool {
-	if t.Script == v.Script {
+// plan prepares an edit of the version's engine.
+func (v *version) plan(t *reducesql.Table) (*engine.Plan, error) {
+	return v.engine.Plan(ddl.Change{SQL: []ddl.File{{Text: t.Script}}, Prune: true})
+}
+
+// runs reports whether a version already computes a table. If the machine corrects, it also needs the corrected plans.
+func (m *machine) runs(v *version, t *reducesql.Table) bool {
+	if t.Script != v.Script {
+		return false
+	}
+	if !m.corrects {
 		return true
+	}
+	plan, err := v.plan(t)
+	return err == nil && t.MatchesPlans(plan.Next)
+}
+
+// edit switches a version to another definition of its table, provided that the open windows mean the same in it. It
+// reports whether it has done so.
+func (m *machine) edit(v *version, t *reducesql.Table) bool {
+	if t.Script == v.Script {
+		return m.runs(v, t)
 	}
 
 	sameDevice := func(a, b reducesql.RowKey) bool { return a.Sample.Name == b.Sample.Name }
@@ -189,13 +230,16 @@ func (v *version) edit(t *reducesql.Table) bool {
 		return false // the new definition would not recognize the rows that were sent early
 	}
 
-	plan, err := v.engine.Plan(ddl.Change{SQL: []ddl.File{{Text: t.Script}}, Prune: true})
+	plan, err := v.plan(t)
 	// A column that is added to an open window would cover only a part of the window's samples.
 	losesState := func(s ddl.Step) bool {
 		partial := s.Effect == ddl.AddsColumn && !t.Sessions // a session has no boundary to wait for
 		return partial || s.Effect == ddl.IsNew || s.Loses()
 	}
 	if err != nil || t.Name != v.Name || slices.ContainsFunc(plan.Steps, losesState) {
+		return false
+	}
+	if m.corrects && !t.MatchesPlans(plan.Next) {
 		return false
 	}
 	if plan.Commit() != nil {

@@ -34,6 +34,8 @@ type step struct {
 	mayHoldForChanges bool
 	heldForChanges    bool
 
+	startedOver bool // the clock was set back, see machine.startOver
+
 	samples []*column.Batch
 	novelty [][]novelty // by batch and row of samples
 }

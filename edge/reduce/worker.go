@@ -23,7 +23,6 @@ const (
 const (
 	gapOverflow = "reduce_overflow" // samples waited beyond the free space of the spool
 	gapDamage   = "reduce_damage"   // the journal or the checkpoint could not be read
-	gapRollback = "reduce_rollback" // release 0.6.0 has taken over after a kill
 )
 
 // worker feeds the journal to the machine. It releases an output, by putting it into a View, only if a restart would
@@ -210,7 +209,8 @@ func (w *worker) apply(e *Entry) error {
 	// checkpoint follows every step that does, and release 0.7.0 never holds it.
 	s.mayHoldForChanges = !m.program.KeepsLate() && e.Number > w.released.Entry
 	err = m.apply(s)
-	w.diverged = w.diverged || s.heldForChanges
+	// Release 0.9.0 would start over without the corrections, so it must not have to replay such a step.
+	w.diverged = w.diverged || s.heldForChanges || s.startedOver
 	return err
 }
 
@@ -245,7 +245,7 @@ func (w *worker) install(e *Entry) error {
 	}
 
 	w.machine.setAt = e.Number
-	w.diverged = true // release 0.6.0 would replay the edit differently
+	w.diverged = true // release 0.9.0 would replay the edit without the corrections
 	p, err := reducesql.Compile(*e.Setting)
 	if err != nil {
 		return err
@@ -257,7 +257,11 @@ func (w *worker) install(e *Entry) error {
 	if err := p.NewLocalTime(w.machine.program); err != nil {
 		w.Log.Warn(err.Error())
 	}
+	if problem := p.Uncorrected(); problem != "" {
+		w.Log.Warn(problem)
+	}
 
+	w.machine.corrects = e.corrects
 	return w.machine.install(p)
 }
 
@@ -353,7 +357,7 @@ func (w *worker) checkpoint() error {
 		w.machine.lose(gapDamage, "", 0, w.machine.clock*1000, w.machine.clock*1000)
 	}
 
-	b, err := w.machine.encode(w.stopping)
+	b, err := w.machine.encode()
 	if err == nil {
 		err = w.journal.sync(at)
 	}
@@ -375,7 +379,8 @@ func (w *worker) checkpoint() error {
 func (w *worker) release() View {
 	m := w.machine
 	view := View{Counts: m.counts, Suspended: m.suspended, Entry: m.at.Entry, Stalled: w.stalled,
-		Stopped: w.stopping, Losses: slices.Clone(m.losses), samples: m.samples, saved: w.saved}
+		Stopped: w.stopping, Losses: slices.Clone(m.losses), Uncorrected: m.program.Uncorrected(),
+		samples: m.samples, saved: w.saved}
 
 	for _, o := range m.outbox {
 		if o.ID.After(w.delivered) {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,16 +29,23 @@ agent_configs:
         FROM STREAM can WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1 minute');
         CREATE STREAMING TABLE steps AS SELECT time, v - lag(v, 1, 0) OVER (PARTITION BY id ORDER BY time) AS v
         FROM STREAM can;
+        CREATE STREAMING TABLE formats AS SELECT window.start AS time,
+          max(to_csv(struct(id, id AS b), map('sep', ';'))) || max(to_csv(struct(id, id AS b), map('sep', '+'))) AS v
+        FROM STREAM can WATERMARK time DELAY OF INTERVAL 1 SECOND WHERE id = 'a' GROUP BY window(time, '1 minute');
 `
 
+// The agent is upgraded from the first release that has reduce, and is rolled back to the last release. The table formats
+// needs a correction that changes its plan.
 func TestReleasedAgentSharesItsWindowsWithThisOne(t *testing.T) {
 	suite.Part(t, "upgrade")
 	t.Parallel()
 	first := releases[slices.IndexFunc(releases, func(r release) bool { return r.level == feature.Reduce.Level() })]
-	released := filepath.Join(first.build(t), "signalbox-edge")
+	oldest := filepath.Join(first.build(t), "signalbox-edge")
+	released := filepath.Join(lastRelease().build(t), "signalbox-edge")
 	c := startCluster(t, 1, "")
 	c.apply(c.write("fleet.yaml", reducingFleet), c.write("pipeline.sql",
-		"CREATE STREAM sums (time TIMESTAMP, v BIGINT); CREATE STREAM steps (time TIMESTAMP, v BIGINT);"))
+		"CREATE STREAM sums (time TIMESTAMP, v BIGINT); CREATE STREAM steps (time TIMESTAMP, v BIGINT);"+
+			"CREATE STREAM formats (time TIMESTAMP, v STRING);"))
 	v := c.vehicle(t, "b1", "linger: 0s\n")
 	c.answers("SELECT config = config_desired FROM `agents$status`", "true")
 	current, began := v.bin, time.Now().Add(-10*time.Minute).Truncate(time.Minute)
@@ -61,7 +69,17 @@ func TestReleasedAgentSharesItsWindowsWithThisOne(t *testing.T) {
 		v.says(t, `"Connected":true`)
 	}
 
-	restartOffline(released)
+	v.signal(syscall.SIGTERM)
+	if err := os.RemoveAll(filepath.Join(c.dir, "b1", "spool", "reduce")); err != nil { // that release cannot read it
+		t.Fatal(err)
+	}
+	v.bin = oldest
+	v.start()
+	v.says(t, `"Effective":"all@`)
+	address := strings.Split(v.health, "/")[2]
+	if _, _, err := run(t, "signalbox-edge", "check-health", "--http", address); err == nil {
+		t.Error("check-health succeeds although the former program runs")
+	}
 	online()
 	send("a", 0, 1)
 	send("a", 70, 2)
@@ -71,7 +89,6 @@ func TestReleasedAgentSharesItsWindowsWithThisOne(t *testing.T) {
 	expect("steps", "1 1 2")
 
 	restartOffline(current)
-	address := strings.Split(v.health, "/")[2]
 	mustRun(t, "signalbox-edge", "check-health", "--http", address, "--wait", "1m")
 	online()
 	send("a", 72, 8)
@@ -79,14 +96,10 @@ func TestReleasedAgentSharesItsWindowsWithThisOne(t *testing.T) {
 	expect("steps", "1 100 1 2 4")
 
 	restartOffline(released)
-	if _, _, err := run(t, "signalbox-edge", "check-health", "--http", address); err == nil {
-		t.Error("check-health succeeds although the former program runs")
-	}
 	online()
 	send("a", 130, 16)
 	expect("steps", "1 100 1 2 4 8")
 	expect("sums", "1 100 1014")
-	c.answers("SELECT count(*) FROM `agents$gaps`", "0")
 
 	restartOffline(current)
 	online()
@@ -95,5 +108,10 @@ func TestReleasedAgentSharesItsWindowsWithThisOne(t *testing.T) {
 	v.signal(syscall.SIGKILL)
 	v.bin = released
 	v.start()
-	c.answers("SELECT reason FROM `agents$gaps`", "reduce_rollback")
+	v.says(t, `"Connected":true`)
+	send("a", 190, 64)
+	expect("steps", "1 100 1 2 4 8 16 32")
+	expect("sums", "1 100 1014 48")
+	expect("formats", "a;aa;a a;aa;a a;aa+a")
+	c.answers("SELECT count(*) FROM `agents$gaps`", "0")
 }

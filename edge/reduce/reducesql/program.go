@@ -14,9 +14,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/expr"
 	"signalbox/engine/plan"
-	"signalbox/internal/feature"
 )
 
 const (
@@ -25,12 +23,6 @@ const (
 	maxMemoryBytes     = engine.DefaultMaxStateBytes / 2
 	maxTables          = 64
 )
-
-// EngineOptions returns the options of an engine that runs a Table. Windows have no lateness, as in replay. The feature
-// level is that of release 0.6.0, so that an agent that is rolled back to that release can read its checkpoint.
-func EngineOptions() engine.Options {
-	return engine.Options{MaxCost: 2 * expr.MaxRowCost, WindowRows: 1, Level: feature.Reduce.Level()}
-}
 
 // Program is a compiled, valid setting. It is immutable. A setting without SQL gives a program that declares nothing.
 type Program struct {
@@ -64,11 +56,9 @@ func Compile(setting wire.Reduce) (*Program, error) {
 		if err != nil {
 			return nil, err
 		}
-		planned, err := engine.New(EngineOptions()).Plan(ddl.Change{SQL: []ddl.File{{Name: scriptName, Text: script}}})
-		if err != nil {
+		if p.catalog, err = planScript(script, CheckLevel); err != nil {
 			return nil, err
 		}
-		p.catalog = planned.Next
 		p.script = script
 	}
 

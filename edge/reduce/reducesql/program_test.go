@@ -97,7 +97,7 @@ func TestRecipesOfTheManual(t *testing.T) {
 	for i, m := range recipes {
 		p, err := Compile(wire.Reduce{SQL: m[1]})
 		must(err)
-		e := engine.New(EngineOptions())
+		e := engine.New(EngineOptions(RunLevel))
 		core, err := e.Plan(ddl.Change{SQL: []ddl.File{{Text: inCore[i][1]}}})
 		must(err)
 		if errs := p.FitsCore(core.Next, nil); len(errs) > 0 {

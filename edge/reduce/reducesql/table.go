@@ -3,6 +3,7 @@ package reducesql
 import (
 	"errors"
 	"slices"
+	"sync"
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -33,6 +34,9 @@ type Table struct {
 	DatedByEnd     bool      // whether the time of a row is the end of its window
 	Waits          bool      // whether it holds samples until the watermark or later samples release them
 	LookBack       *LookBack // nil unless its first stage is an OVER that only looks back
+
+	// corrected calls planCorrected once, when an agent needs it. All other fields follow from the plans at CheckLevel.
+	corrected func() (*ddl.Catalog, error)
 
 	catalog      *ddl.Catalog
 	first        firstStage
@@ -82,6 +86,7 @@ func newTable(catalog *ddl.Catalog, r *ddl.Relation) (*Table, error) {
 	t.DividesSamples = t.DividesSamples || t.Sessions || plainWindow
 	t.DatedByEnd = isWindowEnd(catalog, r, t.Schema.Time)
 	t.catalog = catalog
+	t.corrected = sync.OnceValues(t.planCorrected)
 	t.localTime = t.localTimeAhead(r)
 	t.Waits = t.Waits || t.looksAhead
 
