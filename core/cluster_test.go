@@ -225,9 +225,10 @@ func (c *cluster) stop(m *member) {
 	m.cancel = nil
 }
 
+var errCrash = errors.New("crash")
+
 // crash stops a node without the snapshot of a clean stop, so that its next start needs the log.
 func (c *cluster) crash(m *member) {
-	errCrash := errors.New("crash")
 	m.node.EndRun(errCrash)
 	if err := <-m.done; !errors.Is(err, errCrash) {
 		c.t.Errorf("the node has ended with %v", err)

@@ -53,7 +53,7 @@ func TestEverythingIsAppliedOnceWhileLeadersComeAndGo(t *testing.T) {
 		}()
 	}
 	first := c.leader()
-	c.stop(first)
+	c.crash(first)
 	c.leader()
 	c.start(first)
 	wg.Wait()
@@ -90,7 +90,7 @@ func TestANodeThatHasNotReplayedItsLogSaysSo(t *testing.T) {
 	m := c.members[0]
 	c.apply(m, "pipeline.sql", pipeline)
 	for _, m := range c.members {
-		c.stop(m)
+		c.crash(m)
 	}
 	c.start(m)
 	for _, path := range []string{"GET /v1/query?q=SELECT+1", "POST /v1/query", "GET /v1/alerts", "POST /v1/apply", "POST /v1/agents/retire", "GET /readyz"} {

@@ -233,6 +233,7 @@ var incidents = []incident{
 			}
 			return out, err
 		}
+		s.crash() // the replay computes something else than the log records
 		s.start()
 		return healthyFreezers
 	}, []remedy{{names{condition.StateDiverged: "Keep all data"}, func(s *virtualSite) string {

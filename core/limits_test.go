@@ -34,7 +34,7 @@ func TestLimitsChangeOnceAllVotersAgree(t *testing.T) {
 	}
 	restart := func(maxKeys int, members ...*member) {
 		for _, m := range members {
-			c.stop(m)
+			c.crash(m) // so that it replays its log with the other setting
 			m.cfg.MaxKeys = maxKeys
 			c.start(m)
 			c.allReady()

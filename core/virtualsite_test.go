@@ -45,6 +45,8 @@ type virtualSite struct {
 	log  string // a file
 	stop func()
 
+	crash func() // stops the node without a snapshot, so that its next start replays the log
+
 	agent *virtualAgent                                               // the last real one; nil = none
 	bug   func(*engine.Engine, *engine.Input) (*engine.Output, error) // from the next start on; nil = none
 
@@ -107,11 +109,20 @@ func (s *virtualSite) launch() {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
 	go func() { done <- s.node.Run(ctx) }()
-	s.stop = sync.OnceFunc(func() {
-		cancel()
-		s.check(errors.Join(<-done, log.Close()))
-		time.Sleep(time.Minute) // for the timers of closed connections
-	})
+	var once sync.Once
+	end := func(begin func(), want error) {
+		once.Do(func() {
+			defer cancel()
+			begin()
+			if err := <-done; !errors.Is(err, want) {
+				s.t.Fatalf("the node has ended with %v, want %v", err, want)
+			}
+			s.check(log.Close())
+			time.Sleep(time.Minute) // for the timers of closed connections
+		})
+	}
+	s.stop = func() { end(cancel, nil) }
+	s.crash = func() { end(func() { s.node.EndRun(errCrash) }, errCrash) }
 }
 
 // skip lets a long time pass while nothing runs, which is much cheaper.
