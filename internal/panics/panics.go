@@ -26,15 +26,18 @@ type Recorder struct {
 	Log io.Writer
 
 	count     atomic.Uint64
-	ofProcess bool // processCount is used instead of count
+	ofProcess bool         // processCount is used instead of count, and logger instead of Log
+	logger    *slog.Logger // nil = the default logger
 }
 
 var processCount atomic.Uint64
 
 // Process returns a Recorder that writes to log, or to the default logger if that is nil. All such recorders share one
 // count, because the built-in broker runs beside the agent and has no metrics of its own.
+//
+// The agent calls it for every message. It must stay small enough to be inlined, so that it does not allocate.
 func Process(log *slog.Logger) *Recorder {
-	return &Recorder{Log: logging.Writer(cmp.Or(log, slog.Default())), ofProcess: true}
+	return &Recorder{ofProcess: true, logger: log}
 }
 
 // Count returns the number of panics recorded.
@@ -45,6 +48,13 @@ func (r *Recorder) counter() *atomic.Uint64 {
 		return &processCount
 	}
 	return &r.count
+}
+
+func (r *Recorder) output() io.Writer {
+	if r.ofProcess {
+		return logging.Writer(cmp.Or(r.logger, slog.Default()))
+	}
+	return r.Log
 }
 
 // Recover stops a panic and stores it in *err, unless err is nil. It must be deferred directly.
@@ -64,7 +74,7 @@ func (r *Recorder) Record(serving string, p any) error {
 	}
 
 	r.counter().Add(1)
-	logging.To(r.Log).Error(fmt.Sprintf("panic while serving %s: %v", serving, p), "stack", string(debug.Stack()))
+	logging.To(r.output()).Error(fmt.Sprintf("panic while serving %s: %v", serving, p), "stack", string(debug.Stack()))
 	return errcode.Errorf(errcode.Internal,
 		"internal error while serving %s: this is a bug in Signalbox; please report it with the log", serving)
 }
