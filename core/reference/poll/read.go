@@ -59,7 +59,6 @@ func (r *reading) read(ctx context.Context, reader *rowsource.Reader) (Result, e
 	request := &reader.Request
 	request.Earlier = notes.NotationsOf(r.table.Schema)
 	request.AnyInstantIsDate = !notes.Strict
-	request.KeepsFirstPage = !notes.Strict
 	request.Reread = r.checkReread
 	request.Hold = func(textBytes int, read *column.Batch, rows int) error { return r.hold(ctx, textBytes, read, rows) }
 

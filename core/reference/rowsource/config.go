@@ -40,7 +40,7 @@ type Config struct {
 
 	Headers     map[string]string `yaml:"headers" secret:"true" reload:"true" help:"HTTP: request headers, such as an API key"`
 	Rows        string            `yaml:"rows" help:"HTTP: path of the list of rows in a JSON object, such as data.items"`
-	FirstPage   *bool             `yaml:"first_page" help:"HTTP: true takes the first page for the whole table"`
+	FirstPage   bool              `yaml:"first_page" help:"HTTP: true takes the first page for the whole table"`
 	DecimalMark string            `yaml:"decimal_mark" help:"HTTP: . or , for numbers such as 1,250"`
 	DateOrder   string            `yaml:"date_order" help:"HTTP: dmy, mdy or ymd for dates such as 1/4/2027"`
 
@@ -160,7 +160,7 @@ func (c Config) driver() (_ driver, err error) {
 	c.URL = strings.TrimSpace(c.URL)
 	scheme, _, _ := strings.Cut(strings.ToLower(c.URL), "://")
 	isHTTP := scheme == "http" || scheme == "https"
-	hasHTTPKeys := len(c.Headers) > 0 || c.Rows != "" || c.FirstPage != nil || c.DecimalMark != "" || c.DateOrder != ""
+	hasHTTPKeys := len(c.Headers) > 0 || c.Rows != "" || c.FirstPage || c.DecimalMark != "" || c.DateOrder != ""
 	switch {
 	case hasHTTPKeys && !isHTTP:
 		return nil, errors.New("headers, rows, first_page, decimal_mark and date_order are for a url with https:// or http://")

@@ -90,7 +90,7 @@ func (e envelope) unwrap(path string) (p *page, err error) {
 		}
 	}
 
-	p = &page{isArray: true, isWrapped: true}
+	p = &page{isArray: true}
 	for i, field := range steps {
 		e.readPaging(p, 0)
 		p.next = cmp.Or(p.next, e.linkedPage())

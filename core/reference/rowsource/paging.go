@@ -32,8 +32,6 @@ type page struct {
 	text    []byte // CSV or JSON, in UTF-8
 	isArray bool   // text is a JSON array
 	hadBOM  bool   // the body began with a byte order mark
-	// isWrapped says that the rows were a list in an envelope, which no feature level before 9 could read.
-	isWrapped bool
 
 	next  string // the URL of the next page, as the server wrote it; "" if there is none
 	total int    // the rows of all pages, as the server states them; 0 if it does not
@@ -44,8 +42,6 @@ type page struct {
 	announced string
 	// mayBeCut says that the server has named a range of rows, and no total.
 	mayBeCut bool
-	// isFirstOfOlderTable says that further rows are not read because of Request.KeepsFirstPage.
-	isFirstOfOlderTable bool
 }
 
 // asWholeTable returns a copy of the page without what it says about other pages.
@@ -136,15 +132,8 @@ func (d *httpDriver) fetchPage(ctx context.Context, u *url.URL, r Request) (*pag
 
 	p.readHeaders(resp.header)
 
-	firstPage := d.config.FirstPage
-	if firstPage != nil && *firstPage {
+	if d.config.FirstPage {
 		return p.asWholeTable(), nil, nil
-	}
-	isFirst := u == d.url
-	stopsAtFirst := firstPage == nil && r.KeepsFirstPage && !p.isWrapped
-	if isFirst && stopsAtFirst {
-		p.isFirstOfOlderTable = true
-		return p, nil, nil
 	}
 
 	if p.next == "" && p.announced != "" {
@@ -236,14 +225,6 @@ func checkTotal(pages []*page, rows int, r Request) error {
 		total = max(total, p.total)
 	}
 
-	first := pages[0]
-	hasMore := first.next != "" || first.announced != "" || total > rows
-	if first.isFirstOfOlderTable && hasMore {
-		r.found.advise("The server has more rows than its first page, which is all that a table from before feature " +
-			"level 9 reads. Give the source first_page: false to read all pages, or first_page: true if url limits " +
-			"the rows on purpose.")
-		return nil
-	}
 	if total > rows {
 		return fmt.Errorf("the server states a total of %d rows, but has sent %d; ask for larger pages in url, or %s. %s",
 			total, rows, onlyFirstPage, followedPaging)

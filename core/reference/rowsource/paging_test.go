@@ -172,37 +172,7 @@ func TestAURLMayLimitItsRowsOnPurpose(t *testing.T) {
 	} {
 		server := servePages(t, map[string]string{"/": first, "/2": `[{"id": "b"}]`, "/gone": "Status: 500\n\n"})
 		expect(t, newReader(t, Config{URL: server}, "id string", ""), withoutKey)
-		expect(t, newReader(t, Config{URL: server, FirstPage: new(true)}, "id string", ""), "a")
-	}
-}
-
-func TestATableOfAnOlderLevelKeepsItsFirstPage(t *testing.T) {
-	const newest = `[{"id": "a"}]`
-	const features = `"type": "FeatureCollection", "features": [{"type": "Feature", "geometry": null, "properties": {"id": "a"}}]`
-	for _, c := range []struct {
-		first     string
-		firstPage *bool
-		want      string
-		isAdvised bool
-	}{
-		{"X-Total-Count: 8760\n\n" + newest, nil, "a", true},
-		{"Link: <@/2>; rel=next\n\n" + newest, nil, "a", true},
-		{"X-Total-Count: 1\n\n" + newest, nil, "a", false},
-		{"Link: <@/2>; rel=next\n\n" + newest, new(true), "a", false},
-		{"Link: <@/2>; rel=next\n\n" + newest, new(false), "a|b", false},
-		{`{"count": 2, "next": "@/2", "all": ` + newest + `}`, nil, "a|b", false}, // 0.8.0 could not read this
-		{`{"links": [{"rel": "next", "href": "@/2"}], ` + features + `}`, nil, "a", true},
-		{`{"exceededTransferLimit": true, ` + features + `}`, nil, "a", true},
-		{`{"numberMatched": 2, ` + features + `}`, nil, "a", true},
-	} {
-		server := servePages(t, map[string]string{"/": c.first, "/2": `[{"id": "b"}]`})
-		r := newReader(t, Config{URL: server, FirstPage: c.firstPage}, "id string", "")
-		r.Request.KeepsFirstPage = true
-
-		expect(t, r, c.want)
-		if advice := strings.Join(r.Found.Advice, " "); strings.Contains(advice, "first_page: false") != c.isAdvised {
-			t.Errorf("%q gives the advice %q", c.first, advice)
-		}
+		expect(t, newReader(t, Config{URL: server, FirstPage: true}, "id string", ""), "a")
 	}
 }
 

@@ -32,9 +32,6 @@ type Request struct {
 	// AnyInstantIsDate lets a DATE column of an HTTP source accept an instant. The column gets the date that is written
 	// in the instant, and the poll gives advice instead of failing.
 	AnyInstantIsDate bool
-	// KeepsFirstPage reads only the first page of an HTTP source, and gives advice if there are more. It does not apply
-	// if first_page is set, or if the rows are in a JSON envelope.
-	KeepsFirstPage bool
 
 	// Fetch sets these fields. declared and zone come from Config.conventions.
 	declared values.Notation

@@ -15,8 +15,7 @@ type Notes struct {
 	// Notations has an entry for each column whose notation the polls have established.
 	Notations []ColumnNotation
 
-	// Strict is false if the table was first polled before feature.PollNotes. Its DATE columns then take any instant,
-	// and the headers of an HTTP response do not make it read further pages.
+	// Strict is false if the table was first polled before feature.PollNotes. Its DATE columns then take any instant.
 	Strict bool
 	Advice string // from the last successful poll
 
