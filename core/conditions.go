@@ -74,12 +74,12 @@ func (p *parts) leaderConditions() []condition.Condition {
 	return conditions.SinkWorkers(p.watchers, p.leftovers, p.purgers, p.delivery.Status)
 }
 
-// repairConditions returns the conditions of repair jobs. Only the leader has any, because it runs the repairs.
+// repairConditions returns the conditions of repairs and upgrades. Only the leader has any, because it runs those jobs.
 func (p *parts) repairConditions() []condition.Condition {
 	if !p.store.IsLeader() {
 		return nil
 	}
-	return p.catalog.RepairConditions()
+	return append(p.catalog.RepairConditions(), p.catalog.UpgradeConditions()...)
 }
 
 // programConditions returns the conditions and notices of the program that embeds the node.

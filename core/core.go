@@ -356,6 +356,7 @@ func (n *Node) run(ctx context.Context) error {
 	spawn(func(ctx context.Context) {
 		routine.WhileLeading(ctx, p.store, func(ctx context.Context) { p.catalog.RunRepairs(ctx) })
 	})
+	spawn(func(ctx context.Context) { routine.WhileLeading(ctx, p.store, p.catalog.RunUpgrades) })
 	spawn(func(ctx context.Context) {
 		routine.WhileLeading(ctx, p.store, func(ctx context.Context) { n.pollSources(ctx, p) })
 	})

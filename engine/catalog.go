@@ -10,7 +10,6 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/column/usage"
 	"signalbox/engine/ddl"
-	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/engine/stream/budget"
 	"signalbox/engine/stream/results"
@@ -163,15 +162,12 @@ func (e *Engine) Tables() []TableInfo {
 			if e.features().Has(feature.ColumnBounds) {
 				t.Notes = append(slices.Clip(t.Notes), r.BoundNotes()...)
 				t.JoinDelay = r.JoinDelay()
-				t.Advice = r.Advice()
 			}
+			t.Advice = r.Advice(e.level)
 
 			t.Rows = r.results.Len()
 			t.Counters = r.pipe.Counters()
 			t.Missed = r.missed()
-			if outdated := e.features().Has(feature.PeriodKeys) && !feature.At(r.Planned).Has(feature.PeriodKeys); outdated {
-				t.ClosesEarly = r.Query.Mode != plan.Complete && plan.SkipsCalendarField(r.Query.Root)
-			}
 			t.Watermark, _ = r.pipe.Watermark()
 			t.Windowed = r.pipe.Windowed()
 			t.Suspended = r.quota.Hint()

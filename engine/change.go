@@ -88,6 +88,12 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 		return nil, err
 	}
 
+	for _, m := range d.Continues {
+		if m.GetsNewIDs {
+			m.Is.IDsFrom = e.cat.newestRowTime(e.cat.find(m.Was.Name)) + 1
+		}
+	}
+
 	// Unchanged relations keep running. New and changed ones start empty, and may be handed state at Commit.
 	p := &Plan{Plan: d, entry: e.lastIndex, level: e.level, e: e, was: e.cat, next: newCatalog(d.Next)}
 	for _, r := range d.Next.Relations {

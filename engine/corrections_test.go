@@ -3,6 +3,7 @@ package engine_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // lastRow applies an entry, and returns the last row that it emits.
@@ -66,9 +68,8 @@ func TestTimeWeightedCallsKeepTheirOwnTime(t *testing.T) {
 		t.Errorf("a stored table: %s", got)
 	}
 
-	// Its owner must not drop it before learning that the same query cannot be applied again.
-	if got, err := steps(stored, "CREATE STREAMING TABLE q AS "+query); err != nil || !strings.Contains(got[0].Warning, "signalbox check") {
-		t.Errorf("the advice for a stored table: %v, %v", got, err)
+	if _, err := stored.Plan(ddl.Change{Upgrade: []string{"q"}}); err == nil || !strings.Contains(err.Error(), "signalbox check") {
+		t.Errorf("the upgrade of a stored table: %v", err)
 	}
 }
 
@@ -298,50 +299,93 @@ func TestFrameWithLargestOffset(t *testing.T) {
 	}
 }
 
-// Stored tables and rules keep their plans, so their owners must learn of the results that stay wrong.
-func TestUncorrectedPlansWarn(t *testing.T) {
-	const values = " FROM VALUES (timestamp_seconds(10), 1), (timestamp_seconds(20), 7) AS v(t, k)"
-	for side, want := range map[string]string{
-		"rate_per_second(k, timestamp_seconds(k)) + rate_per_second(k, t) AS n":                 "time argument of the last one",
-		"length(max(to_csv(struct(k, k))) || max(to_csv(struct(k, k), map('sep', ';')))) AS n":  "differ only in their options",
-		"max(k) + length(date_format(timestamp_seconds(0), 'yyyy年')) AS n":                      "date_format with constant arguments",
-		"sum(k) OVER (ORDER BY k ROWS BETWEEN 1 PRECEDING AND 9223372036854775807 FOLLOWING) n": "ROWS frame overflows",
+// isOutdated reports whether the table q awaits an upgrade.
+func isOutdated(e *engine.Engine) bool {
+	return slices.ContainsFunc(e.Tables(), func(t engine.TableInfo) bool { return t.Name == "q" && t.Advice != "" })
+}
 
-		"rate_per_second(k, t) + counter_increase(k, t) AS n":                                          "",
-		"length(max(to_csv(struct(k), map('sep', ';'))) || min(to_csv(struct(k), map('sep', ';')))) n": "",
-		"max(k) + length(date_format(timestamp_seconds(0), 'yyyy')) AS n":                              "",
-		"sum(k) OVER (ORDER BY k ROWS BETWEEN 1 PRECEDING AND 3000000000 FOLLOWING) n":                 "",
+func TestOnlyTablesWithAnotherPlanAreOutdated(t *testing.T) {
+	const (
+		values    = " FROM VALUES (timestamp_seconds(10), 1), (timestamp_seconds(20), 7) AS v(t, k)"
+		watermark = " FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND"
+	)
+	filter := func(side string) string {
+		return "SELECT bus FROM STREAM bus WHERE passengers IN (SELECT " + side + values + ")"
+	}
+	for _, c := range []struct {
+		level int
+		query string
+		want  bool
+	}{
+		{8, filter("rate_per_second(k, timestamp_seconds(k)) + rate_per_second(k, t) AS n"), true},
+		{8, filter("rate_per_second(k, t) + counter_increase(k, t) AS n"), false},
+		{8, filter("length(max(to_csv(struct(k, k))) || max(to_csv(struct(k, k), map('sep', ';')))) AS n"), true},
+		{8, filter("length(max(to_csv(struct(k), map('sep', ';'))) || min(to_csv(struct(k), map('sep', ';')))) n"), false},
+		{8, filter("max(k) + length(date_format(timestamp_seconds(0), 'yyyy年')) AS n"), true},
+		{8, filter("max(k) + length(date_format(timestamp_seconds(0), 'yyyy')) AS n"), false},
+		{8, filter("sum(k) OVER (ORDER BY k ROWS BETWEEN 1 PRECEDING AND 9223372036854775807 FOLLOWING) n"), true},
+		{3, "SELECT year(time) AS y, month(time) AS m, hour(time) AS h, count(*) AS n" + watermark + " GROUP BY 1, 2, 3", true},
+		{3, "SELECT count(*) OVER (PARTITION BY year(time), month(time), hour(time)) AS n" + watermark, true},
+		{3, "SELECT count(*) AS n FROM (SELECT year(time) y, month(time) m, hour(time) h" + watermark + ") GROUP BY y, m, h", true},
+		{3, "SELECT count(*) AS n" + watermark + " GROUP BY date(time), hour(time)", false},
+		{3, "SELECT year(time) AS y, month(time) AS m, count(*) AS n" + watermark + " GROUP BY 1, 2", false},
+		{1, "SELECT window, bus, counter_increase(passengers, time) AS n" + watermark + " GROUP BY window(time, '1 hour'), bus", true},
+		{1, "SELECT window, bus, sum(passengers) AS n" + watermark + " GROUP BY window(time, '1 hour'), bus", false},
+		{1, "SELECT bus, count(*) AS n FROM STREAM bus GROUP BY bus", false},
 	} {
-		check := func(what string, got []ddl.Step, err error, want string) {
-			t.Helper()
-			if err != nil {
-				t.Fatalf("%s with %s: %v", what, side, err)
-			}
-			if warning := got[0].Warning; !strings.Contains(warning, want) || (want == "" && warning != "") {
-				t.Errorf("%s with %s: the warning is %q, want %q", what, side, warning, want)
-			}
+		if got := isOutdated(declaredAt(t, c.level, c.query)); got != c.want {
+			t.Errorf("%s at level %d: outdated is %t", c.query, c.level, got)
 		}
-		condition := "passengers IN (SELECT " + side + values + ")"
-		query := "SELECT bus FROM STREAM bus WHERE " + condition
+	}
+}
 
-		got, err := steps(declaredAt(t, feature.SpanTimes.Level()-1, query), "CREATE STREAMING TABLE q AS "+query)
-		check("a stored table", got, err, want)
+func TestRulesGetCorrectionsWhenTheLevelRises(t *testing.T) {
+	opt := engine.DefaultOptions()
+	opt.Level = feature.CorrectedRules.Level() - 1
+	e := newEngine(t, opt)
+	const refused = "(SELECT * EXCEPT (s.bus) FROM (SELECT time, bus, struct(bus) AS s FROM STREAM bus))"
+	rules := []alert.Rule{
+		{Group: "g", Name: "Always", From: "bus", By: []string{"bus"}, Expr: "true"},
+		{Group: "g", Name: "Corrected", From: "bus", By: []string{"bus"}, Expr: "date_format(timestamp_seconds(0), 'yyyy年') = '1970年'"},
+		{Group: "g", Name: "Refused", From: refused, By: []string{"s"}, Expr: "time > timestamp_seconds(1)"},
+	}
+	if err := e.SetRules(rules); err != nil {
+		t.Fatal(err)
+	}
+	started := func(e *engine.Engine, i int64) []string {
+		out := apply(t, e, busInput(uint64(i), i*second, busRow{t: i * second, bus: "b1"}))
+		return lists.Map(out.Alerts, func(x alert.Transition) string { return x.Rule })
+	}
+	if got := started(e, 1); !slices.Equal(got, []string{"Always"}) {
+		t.Errorf("at the former level: %v", got)
+	}
 
-		e := newEngine(t, engine.DefaultOptions())
-		got, err = steps(e, "CREATE STREAMING TABLE q AS "+query)
-		check("a new table", got, err, "")
+	e.Raise(feature.CorrectedRules.Level())
+	for _, node := range []*engine.Engine{throughSnapshot(t, e, opt), e} {
+		if got := started(node, 2); !slices.Equal(got, []string{"Corrected", "Refused"}) {
+			t.Errorf("at the new level: %v", got)
+		}
+	}
+	if err := newEngine(t, engine.DefaultOptions()).SetRules(rules[2:]); err == nil {
+		t.Error("a new rule may leave out a field of a struct")
+	}
+}
 
-		rules := fmt.Sprintf("groups: [{name: g, rules: [{alert: A, from: bus, by: [bus], expr: %q}]}]", condition)
-		plan, err := e.Plan(ddl.Change{Rules: []ddl.File{{Name: "rules.yaml", Text: rules}}})
-		if err != nil {
+func TestTablesOfAnAgentAreUpgradedWithoutHistory(t *testing.T) {
+	const year = "date_format(timestamp_seconds(0), 'yyyy年')"
+	for _, query := range []string{"SELECT " + year + " AS y FROM STREAM bus", "SELECT max(" + year + ") AS y FROM STREAM bus"} {
+		e := declaredAt(t, feature.CorrectedFunctions.Level()-1, query)
+		if err := e.UpgradeWithoutHistory(); err != nil {
 			t.Fatal(err)
 		}
-		check("a rule", plan.Steps, nil, want)
+		if got := lastRow(t, e, twoReadings()); got != "1970年" || isOutdated(e) {
+			t.Errorf("%s gives %s", query, got)
+		}
 	}
 }
 
 // Calls that differ only in their options share a result only where the plan merges equal expressions.
-func TestOnlySharedCallsWarn(t *testing.T) {
+func TestOnlySharedCallsOutdateATable(t *testing.T) {
 	calls := strings.NewReplacer("$a", "to_csv(struct(k, k))", "$b", "to_csv(struct(k, k), map('sep', ';'))",
 		"$v", "VALUES (1), (7) AS v(k)")
 	for side, shared := range map[string]bool{
@@ -359,12 +403,8 @@ func TestOnlySharedCallsWarn(t *testing.T) {
 		"SELECT max($a) OVER (PARTITION BY $b) || max($b) OVER (PARTITION BY $b) FROM $v": false,
 	} {
 		query := "SELECT bus FROM STREAM bus WHERE bus IN (" + calls.Replace(side) + ")"
-		got, err := steps(declaredAt(t, feature.FormatOptions.Level()-1, query), "CREATE STREAMING TABLE q AS "+query)
-		if err != nil {
-			t.Fatalf("%s: %v", side, err)
-		}
-		if strings.Contains(got[0].Warning, "calls of to_csv that differ") != shared {
-			t.Errorf("%s: the warning is %q", side, got[0].Warning)
+		if got := isOutdated(declaredAt(t, feature.FormatOptions.Level()-1, query)); got != shared {
+			t.Errorf("%s: outdated is %t", side, got)
 		}
 	}
 }
@@ -447,7 +487,10 @@ func TestFormatOptionsAreComparedCallByCall(t *testing.T) {
 		{aliased("x", ";"), aliased("y", ";"), ddl.Unchanged},
 		{aliased("x", ";"), aliased("y", "|"), ddl.StartsEmpty},
 	} {
-		e := declaredAt(t, feature.FormatOptions.Level()-1, "SELECT "+expand(c.from))
+		opt := engine.DefaultOptions()
+		opt.Level = feature.FormatOptions.Level() - 1
+		e := newEngine(t, opt, "CREATE STREAMING TABLE q AS SELECT "+expand(c.from))
+		e.Raise(feature.FormatOptions.Level())
 		got, err := steps(e, "CREATE STREAMING TABLE q AS SELECT "+expand(c.to))
 		if err != nil || got[0].Effect != c.effect {
 			t.Errorf("%s, after %s: %v, %v; want %v", c.to, c.from, got, err, c.effect)

@@ -127,7 +127,7 @@ func (e *Engine) streamOptions(r *relation) stream.Options {
 		MaxKeys: e.opt.MaxKeys, MaxStateBytes: e.opt.MaxStateBytes, MaxClosedBytes: e.opt.MaxClosedBytes,
 		MaxCost: e.opt.MaxCost, ReviseEvery: e.opt.ReviseEvery,
 		FinalRows: e.opt.FinalRows, WindowRows: e.opt.WindowRows, ListPartly: e.opt.RingRows > 0,
-		Salt: r.IDSalt, CurrentMaxKeys: &e.opt.MaxKeys,
+		Salt: r.IDSalt, IDsFrom: r.IDsFrom, CurrentMaxKeys: &e.opt.MaxKeys,
 	})
 }
 

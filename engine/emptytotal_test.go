@@ -17,11 +17,14 @@ func TestATotalOverAnEmptyTableHasItsRow(t *testing.T) {
 		"OPTIONS (mode 'complete') AS SELECT count(*) AS n FROM STREAM crowded",
 		"AS SELECT count(*) AS n FROM (SELECT bus, max(passengers) AS p FROM STREAM crowded GROUP BY bus)",
 	} {
-		for declaredAt, want := range map[int]string{level: "[0] [] [1]", level - 1: "[] [] [1]"} {
+		for _, c := range []struct {
+			declaredAt, runsAt int
+			want               string
+		}{{level, level, "[0] [] [1]"}, {level - 1, level, "[] [] [1]"}, {engine.FirstLevel + 1, engine.Level, "[0] [] [1]"}} {
 			opt := engine.DefaultOptions()
-			opt.Level = declaredAt
+			opt.Level = c.declaredAt
 			e := newEngine(t, opt, crowded, "CREATE STREAMING TABLE total "+total)
-			e.Raise(level)
+			e.Raise(c.runsAt)
 
 			var emitted [3][]string
 			for i, passengers := range []int64{1, 2, 100} {
@@ -35,8 +38,8 @@ func TestATotalOverAnEmptyTableHasItsRow(t *testing.T) {
 				e = throughSnapshot(t, e, opt)
 			}
 
-			if got := fmt.Sprint(emitted[0], emitted[1], emitted[2]); got != want {
-				t.Errorf("%s, declared at level %d: the entries emit %s, want %s", total, declaredAt, got, want)
+			if got := fmt.Sprint(emitted[0], emitted[1], emitted[2]); got != c.want {
+				t.Errorf("%s, from level %d to %d: the entries emit %s, want %s", total, c.declaredAt, c.runsAt, got, c.want)
 			}
 		}
 	}

@@ -350,11 +350,10 @@ type TableInfo struct {
 	Changelog plan.ChangelogMode // the kind of changes that a streaming table emits
 
 	WasAppendOnly bool // see ddl.Relation
-	ClosesEarly   bool // it was planned without feature.PeriodKeys and needs it; recreating it would help
 
 	// From feature.ColumnBounds on.
 	JoinDelay int64  // see ddl.Relation.JoinDelay
-	Advice    string // see ddl.Relation.Advice
+	Advice    string // set if the table is outdated; see ddl.Relation.Advice
 
 	// From feature.StoredResults on.
 	Edits           ddl.Edits

@@ -26,6 +26,9 @@ func droppedFields(f *codec.Fields, list *[]ddl.Dropped, features feature.Set) {
 		if features.Has(feature.DistinctRowIDs) {
 			f.Pass(&d.IDLevel)
 		}
+		if features.Has(feature.TableUpgrades) {
+			f.Pass(&d.IDsFrom)
+		}
 	})
 }
 

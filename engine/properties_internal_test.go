@@ -121,8 +121,8 @@ func TestReadersFollowAnEditOfTheirInput(t *testing.T) {
 		restored.restart()
 
 		for _, table := range []string{"t1", "t2"} {
-			if a, b := running.e.cat.find(table), restored.e.cat.find(table); a.Advice() != b.Advice() || a.IDLevel != b.IDLevel {
-				t.Errorf("level %d: %s has the advice %q, and after a restore %q", level, table, a.Advice(), b.Advice())
+			if a, b := running.e.cat.find(table), restored.e.cat.find(table); a.Advice(Level) != b.Advice(Level) || a.IDLevel != b.IDLevel {
+				t.Errorf("level %d: %s has the advice %q, and after a restore %q", level, table, a.Advice(Level), b.Advice(Level))
 			}
 		}
 		running.drive(2)
@@ -354,7 +354,7 @@ func TestAnOlderFullJoinKeepsMatchingNullKeys(t *testing.T) {
 		r := newAgeRig(t, level, 1, join)
 		r.e.Raise(Level)
 		r.drive(1)
-		if got, advice := len(r.stored("t0")), r.e.cat.find("t0").Advice(); got != want || (advice != "") != (want == 1) {
+		if got, advice := len(r.stored("t0")), r.e.cat.find("t0").Advice(Level); got != want || (advice != "") != (want == 1) {
 			t.Errorf("level %d: %d rows, want %d; advice %q", level, got, want, advice)
 		}
 	}

@@ -442,6 +442,9 @@ func (r *relation) saveOrLoad(f *codec.Fields, level int) {
 		if feature.At(level).Has(feature.CurrentRows) {
 			codec.List(f, &r.provenance.currentRows, func(x *CurrentRows) { x.saveOrLoad(f) })
 		}
+		if feature.At(level).Has(feature.TableUpgrades) {
+			f.Pass(&r.IDsFrom)
+		}
 		r.quota.Fields(f)
 	}
 }

@@ -130,6 +130,9 @@ type Batch struct {
 	OfJob bool
 	// Backfill is set with OfJob if the job is an import or a backfill.
 	Backfill bool
+	// Renumbered is set with Backfill if an upgrade only gives the rows of an append-only table new IDs. The caller keeps
+	// them away from sinks that do not replace stored rows.
+	Renumbered bool
 
 	// The next fields are set only for a table with an endpoint. The table's other sinks ignore them.
 	Recomputed bool // an edit or a forget has changed these current values at once, without a job

@@ -54,7 +54,7 @@ func applyCommand() *cobra.Command {
 	f.StringVar(&a.Preview, "preview", "", "show how rows and alerts would have differed over this period, such as 24h, and change nothing")
 	f.StringVar(&a.Set, "set", "", "name of this set of files: --prune drops only what was applied under the same name")
 	f.StringArrayVar(&a.Upgrade, "upgrade", nil,
-		"recompute this table of an earlier release if it can lose rows; needs no files (repeatable)")
+		"correct this table now if status reports it as outdated; needs no files (repeatable)")
 	f.BoolVar(&a.yes, "yes", false, "confirm that something is dropped or loses its state; without a terminal, a loss needs it")
 	f.BoolVar(&a.refuseLoss, "refuse-loss", false, "change nothing and exit with status 4 if the plan loses data or state")
 

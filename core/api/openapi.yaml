@@ -857,5 +857,5 @@ components:
         dry_run: {type: boolean, description: Only return the plan.}
         base: {type: integer, format: int64, description: Fail unless the declarations still have this version.}
         from: {type: string, description: "Where the backfill starts: a date, a duration, or now for none."}
-        upgrade: {type: array, items: {type: string}, description: Tables of an earlier release to recompute if they can lose rows.}
+        upgrade: {type: array, items: {type: string}, description: Tables to correct now if they are outdated.}
         preview: {type: string, description: "Only report what would have differed in this period, such as 24h."}

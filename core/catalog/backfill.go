@@ -28,8 +28,8 @@ import (
 type backfill struct {
 	recompute.Command
 	*recompute.Planned
-	newIDs   []string // see ddl.Change.NewIDs
-	keepsIDs string   // why newIDs is empty although some tables need new row IDs
+	upgrades []string // see ddl.Change.Upgrade
+	keepsIDs string   // why upgrades is empty although some tables need new row IDs
 }
 
 // planChange plans a change together with its backfill, which is nil if there is none.
@@ -132,14 +132,14 @@ func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *en
 	}
 
 	change.Base, change.Anew = first.Version, append(first.Readers(names), names...)
-	change.NewIDs = c.outdatedIDs(first, change.Anew)
+	change.Upgrade = c.outdated(first, change.Anew)
 	if b, err = c.planJob(ctx, change, from); err != nil {
 		return nil, err
 	}
 
 	// Keep the old row IDs if new ones would duplicate stored rows.
-	if why := b.doubledByNewIDs(first); why != "" && len(change.NewIDs) > 0 {
-		change.NewIDs = nil
+	if why := b.doubledByNewIDs(first); why != "" && len(change.Upgrade) > 0 {
+		change.Upgrade = nil
 		if b, err = c.planJob(ctx, change, from); err != nil {
 			return nil, err
 		}
@@ -161,7 +161,7 @@ func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *en
 
 // planJob plans the backfill of a change.
 func (c *Catalog) planJob(ctx context.Context, change ddl.Change, from int64) (b *backfill, err error) {
-	b = &backfill{newIDs: change.NewIDs}
+	b = &backfill{upgrades: change.Upgrade}
 	b.Request.Request = job.Request{Cause: job.Backfill, Tables: change.Anew, Range: engine.Period{From: from}}
 	if b.Catalog, err = c.State.Plan(change); err != nil {
 		return nil, err

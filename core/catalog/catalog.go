@@ -20,6 +20,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -101,9 +102,10 @@ type Catalog struct {
 	// Memory refuses rows that do not fit into this node's memory. If it is nil, all rows are accepted.
 	Memory *memory.Watch
 
-	keySearches background // see addKnownKeys
-	local       recompute.Local
-	previewing  atomic.Pointer[job.Job] // the progress of the running preview, which is reported as if it were a job
+	keySearches     background // see addKnownKeys
+	local           recompute.Local
+	upgradeFailures sync.Map                // why RunUpgrades could not upgrade a table, by its name
+	previewing      atomic.Pointer[job.Job] // the progress of the running preview, which is reported as if it were a job
 }
 
 // Request asks for a change.
@@ -125,8 +127,10 @@ type Request struct {
 	// MaxPollWait is how long a backfill may wait for the first poll of a source before the request fails. Zero means
 	// no limit.
 	MaxPollWait time.Duration
-	// Upgrade names tables of an earlier release to recompute if they can lose rows, see ddl.Relation.Advice.
+	// Upgrade names tables to correct if they are outdated; see planUpgrades.
 	Upgrade []string
+
+	automatic bool // the request comes from RunUpgrades, so nobody can consent to a loss
 }
 
 // Answer says what a request did, or would do.
@@ -228,7 +232,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	if dry {
 		plan = c.planChange
 	}
-	p, b, err := c.planUpgrades(ctx, plan, change, r)
+	p, b, err := c.planUpgrades(ctx, plan, &change, r)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -285,7 +289,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	// If there is a backfill, its job commits the change.
 	if b != nil {
 		releaseMemory(changed, true)
-		entry.NewIDs = b.newIDs
+		entry.Upgrade = b.upgrades
 		b.Change, b.Audit = entry, c.audit(ctx, "apply", change.Set, summary(p.Steps))
 		a.Index, err = c.backfill(ctx, b)
 		if err == nil {

@@ -1,9 +1,12 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"time"
 
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
@@ -11,23 +14,24 @@ import (
 	"signalbox/internal/feature"
 )
 
-// This file upgrades the row IDs of a table, if the IDs of an earlier release can make it lose rows. Only a backfill
-// can change IDs, because it deletes the stored rows of its time range whatever their IDs are.
+// This file plans the upgrade of outdated tables, which engine/ddl/upgrade.go defines.
 
 // changePlanner plans a change together with its backfill.
 type changePlanner func(ctx context.Context, change ddl.Change, from string) (*engine.Plan, *backfill, error)
 
-// planUpgrades plans a change together with the backfill of the tables in Request.Upgrade.
-func (c *Catalog) planUpgrades(ctx context.Context, planner changePlanner, change ddl.Change,
+// planUpgrades plans a change together with the upgrade of the tables in Request.Upgrade, which it may add to the
+// change. A request for nothing but one upgrade gets a way that loses nothing, if there is one. Otherwise the tables
+// are recomputed, and the plan shows what that loses.
+func (c *Catalog) planUpgrades(ctx context.Context, planner changePlanner, change *ddl.Change,
 	r *Request) (*engine.Plan, *backfill, error) {
 	if len(r.Upgrade) == 0 {
-		return planner(ctx, change, r.From)
+		return planner(ctx, *change, r.From)
 	}
 	if err := c.needs("--upgrade", feature.DistinctRowIDs); err != nil {
 		return nil, nil, err
 	}
 
-	first, err := c.State.Plan(change)
+	first, err := c.State.Plan(*change)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -38,8 +42,18 @@ func (c *Catalog) planUpgrades(ctx context.Context, planner changePlanner, chang
 		}
 	}
 
-	change.Anew = c.outdatedIDs(first, r.Upgrade)
-	p, b, err := planner(ctx, change, r.From)
+	outdated := c.outdated(first, r.Upgrade)
+	isAlone := len(outdated) == 1 && !first.Changes && len(r.Files) == 0 && r.From == ""
+	if isAlone && feature.At(c.Level()).Has(feature.TableUpgrades) {
+		p, b, err := c.planLosslessUpgrade(ctx, planner, change, first, first.Next.Find(outdated[0]).Name)
+		if err == nil || r.automatic {
+			return p, b, err
+		}
+	}
+
+	recomputing := *change
+	recomputing.Anew = outdated
+	p, b, err := planner(ctx, recomputing, r.From)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -48,29 +62,96 @@ func (c *Catalog) planUpgrades(ctx context.Context, planner changePlanner, chang
 		t := p.Next.Find(name)
 		if step := p.Step(t.Kind, t.Name); step.Effect == ddl.Unchanged {
 			step.Because("it needs no upgrade")
-		} else if t.HasOutdatedIDs() {
-			return nil, nil, refuseUpgrade(t.Name, b)
+		} else if t.IsOutdated(c.Level()) {
+			return nil, nil, errcode.Errorf(errcode.Invalid, "%s cannot be upgraded: %s", t.Name, whyStillOutdated(b))
 		}
 	}
 	return p, b, nil
 }
 
-// refuseUpgrade returns the error for a table that would still have outdated IDs after the change. b may be nil.
-func refuseUpgrade(table string, b *backfill) error {
-	why := "history has no readings in that range to recompute it from; declare its query under another name instead"
-	if b != nil && b.keepsIDs != "" {
-		why = b.keepsIDs
+// planLosslessUpgrade recomputes a table if history suffices for it and for its readers, and otherwise cuts it over.
+// first is the plan without any change.
+func (c *Catalog) planLosslessUpgrade(ctx context.Context, planner changePlanner, change *ddl.Change, first *engine.Plan,
+	table string) (*engine.Plan, *backfill, error) {
+	recomputing := *change
+	recomputing.Anew = []string{table}
+	p, b, err := planner(ctx, recomputing, currentQueriesFrom(first, table))
+	if err != nil {
+		return nil, nil, err
 	}
-	return errcode.Errorf(errcode.Invalid, "%s cannot be upgraded: %s", table, why)
+	harm := c.harmOfUpgrade(first, p, b, table)
+	if harm == "" {
+		return p, b, nil
+	}
+
+	cuttingOver := *change
+	cuttingOver.Upgrade = []string{table}
+	p, _, err = planner(ctx, cuttingOver, "now")
+	if err == nil && slices.ContainsFunc(p.Steps, func(s ddl.Step) bool { return s.Loses() }) {
+		err = errcode.Errorf(errcode.Invalid, "a table that reads it would start empty")
+	}
+	if err != nil {
+		return nil, nil, errcode.Errorf(errcode.Invalid, "it cannot be recomputed, because %s. "+
+			"Nor can it be corrected from now on: %v", harm, err)
+	}
+
+	p.Step(ddl.KindStreaming, table).Because("it is not recomputed, because " + harm)
+	*change = cuttingOver
+	return p, nil, nil
 }
 
-// outdatedIDs returns the tables that still have outdated IDs after a plan. It returns nil if the cluster's feature
-// level has no newer IDs.
-func (c *Catalog) outdatedIDs(p *engine.Plan, tables []string) []string {
-	if !feature.At(c.Level()).Has(feature.DistinctRowIDs) {
-		return nil
+// currentQueriesFrom returns the time from which the rows of a table and its readers are those of their current
+// queries, as Request.From. Earlier rows belong to other queries, or were left out on purpose.
+func currentQueriesFrom(p *engine.Plan, table string) string {
+	from := int64(0)
+	for _, name := range append(p.Next.Readers(table), table) {
+		from = max(from, p.Traits(name).Applies)
 	}
-	return slices.DeleteFunc(slices.Clone(tables), func(name string) bool { return !p.Next.Find(name).HasOutdatedIDs() })
+	if from == 0 {
+		return ""
+	}
+	return time.UnixMicro(from).UTC().Format(time.RFC3339Nano)
+}
+
+// harmOfUpgrade says why a table must not be upgraded by the plan p with the backfill b, which may be nil. It returns
+// "" if that loses nothing. first is the plan without any change.
+func (c *Catalog) harmOfUpgrade(first, p *engine.Plan, b *backfill, table string) string {
+	if b == nil || p.Next.Find(table).IsOutdated(c.Level()) {
+		return whyStillOutdated(b)
+	}
+
+	for i := range b.Actions {
+		a := &b.Actions[i]
+		was := first.Traits(a.Name())
+		// Windows from before the table's own start never had state.
+		isCutShort := a.Since != 0 && (a.Since >= was.Applies || was.EditedAt != 0)
+		switch {
+		case a.Loss != "":
+			return a.Name() + " would lose " + a.Loss
+		case a.Kind != recompute.ReplaceState || a.Overlay || a.UncertainUntil != 0:
+			return "history covers only a part of the rows of " + a.Name()
+		case was.LacksBound:
+			return "a replay of " + a.Name() + " may treat rows as late that were on time"
+		case isCutShort && a.Since >= was.StateFrom:
+			return a.Name() + " would no longer take late readings for its older windows"
+		case c.runner().RewritesUserTable(b.Planned, a.Name()):
+			return "the rows of " + a.Name() + " in its cassandra_table cannot be compared"
+		}
+	}
+	return ""
+}
+
+// whyStillOutdated explains why a backfill, which may be nil, leaves a table outdated.
+func whyStillOutdated(b *backfill) string {
+	if b == nil {
+		return "history has no readings in that range to recompute it from"
+	}
+	return cmp.Or(b.keepsIDs, "this release refuses its query, for the reason that signalbox check gives")
+}
+
+// outdated returns those of some tables that are still outdated after a plan.
+func (c *Catalog) outdated(p *engine.Plan, tables []string) []string {
+	return slices.DeleteFunc(slices.Clone(tables), func(name string) bool { return !p.Next.Find(name).IsOutdated(c.Level()) })
 }
 
 // doubledByNewIDs checks whether stored rows with outdated IDs would remain beside their successors with new IDs. If

@@ -76,6 +76,14 @@ func takesSpan(ob *outbox.Outbox, sink *sinkset.Sink, span outbox.Span) bool {
 	return slices.ContainsFunc(versions, func(t sinks.Table) bool { return sink.TakesTable(&t) })
 }
 
+// spareLogs leaves out the rows that a sink has received before under other IDs, unless it replaces stored rows.
+func (w *worker) spareLogs(batches []sinks.Batch) []sinks.Batch {
+	if w.sink.TakesResent() || w.sink.Historian != nil {
+		return batches
+	}
+	return slices.DeleteFunc(batches, func(b sinks.Batch) bool { return b.Renumbered })
+}
+
 // spareUserTables leaves out what must not reach a user's own table: a first backfill, deletions by expiry, and the
 // rows that an edit does not change.
 func (w *worker) spareUserTables(batches []sinks.Batch) []sinks.Batch {

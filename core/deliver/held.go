@@ -83,7 +83,7 @@ func (w *worker) skips(t *sinks.Table) bool { return w.held[t.Name] != nil || !w
 
 // writeOrHoldTables writes the batches of the tables that are not held, and holds those that fail.
 func (w *worker) writeOrHoldTables(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
-	batches = w.spareUserTables(batches)
+	batches = w.spareLogs(w.spareUserTables(batches))
 	for {
 		batches = slices.DeleteFunc(batches, func(b sinks.Batch) bool { return w.skips(&b.Table) || w.alreadyWritten(b) })
 		err := w.writeAndAck(ctx, batches, w.completeUpTo(upTo, nil))
@@ -230,7 +230,7 @@ func (w *worker) readHeld(ob *outbox.Outbox, table string, h *heldTable) ([]sink
 		if err == nil && errors.Is(h.err, mqttclient.ErrEachTime) {
 			batches, upTo = w.readAhead(ob, table, h, batches, upTo, trimmed)
 		}
-		batches, upTo = w.cutAtOutputChange(w.spareUserTables(batches), upTo)
+		batches, upTo = w.cutAtOutputChange(w.spareLogs(w.spareUserTables(batches)), upTo)
 		batches, upTo = w.endpoint.limit(batches, upTo)
 		return batches, upTo, err
 	}

@@ -44,38 +44,48 @@ func (c *Change) Fields(f *wire.Fields) {
 	if f.More(len(c.Job.Tables) > 0) {
 		c.Job.Fields(f)
 	}
-	if f.More(len(c.NewIDs) > 0) { // from feature.DistinctRowIDs on, and only with a job
-		f.Strings(&c.NewIDs)
+	if f.More(len(c.Job.Tables) > 0 && len(c.Upgrade) > 0) { // from feature.DistinctRowIDs on
+		f.Strings(&c.Upgrade)
 	}
 }
 
-// kindPolled marks a Change.Polled among the documents of a log item, from feature.PollNotes on. The item cannot take
-// it at its end, where the fields of a job are recognized by their presence.
-const kindPolled ddl.Kind = "$polled"
+// These kinds mark further fields of a Change among the documents of its log item. The item cannot take them at its
+// end, where the fields of a job are recognized by their presence.
+const (
+	kindPolled  ddl.Kind = "$polled"  // an element of Polled, from feature.PollNotes on
+	kindCutOver ddl.Kind = "$cutover" // an element of Upgrade in a change without a job, from feature.TableUpgrades on
+)
 
-// documentFields reads or writes c.Documents and c.Polled as one list.
+// documentFields reads or writes c.Documents, c.Polled and the tables that are cut over as one list.
 func (c *Change) documentFields(f *wire.Fields) {
 	documents := slices.Clip(c.Documents)
 	for _, t := range c.Polled {
 		notes := codec.Appended(nil, t.Notes.Fields)
 		documents = append(documents, ddl.Document{Kind: kindPolled, Name: t.Name, Text: string(notes)})
 	}
+	if len(c.Job.Tables) == 0 {
+		for _, name := range c.Upgrade {
+			documents = append(documents, ddl.Document{Kind: kindCutOver, Name: name})
+		}
+	}
 	written := len(documents)
 	wire.List(f, &documents, math.MaxInt, "documents", func(d *ddl.Document) { f.String((*string)(&d.Kind), &d.Name, &d.Text) })
 
 	for _, d := range documents[min(written, len(documents)):] { // empty unless f is reading
-		if d.Kind != kindPolled {
+		switch d.Kind {
+		case kindCutOver:
+			c.Upgrade = append(c.Upgrade, d.Name)
+		case kindPolled:
+			t := ddl.PolledTable{Name: d.Name}
+			r := codec.NewReader([]byte(d.Text), "notes of a poll")
+			t.Notes.Fields(&codec.Fields{R: r})
+			if err := r.End(); err != nil {
+				f.Fail("%v", err)
+			}
+			c.Polled = append(c.Polled, t)
+		default:
 			c.Documents = append(c.Documents, d)
-			continue
 		}
-
-		t := ddl.PolledTable{Name: d.Name}
-		r := codec.NewReader([]byte(d.Text), "notes of a poll")
-		t.Notes.Fields(&codec.Fields{R: r})
-		if err := r.End(); err != nil {
-			f.Fail("%v", err)
-		}
-		c.Polled = append(c.Polled, t)
 	}
 }
 
@@ -192,6 +202,10 @@ func (m *Machine) activate(c *Change) error {
 		m.noteCauseForEndpoints(j.ID)
 		m.forgetting = m.forgetting && !j.DeletesRemainingRows() // an endpoint would not get the deleted rows back
 		s.jobs.CommitState(s.entry(), *j, p, branch.Engine, branch.older.All(), branch.atMark)
+		if s.features().Has(feature.TableUpgrades) {
+			s.jobs.NoteRenumbered(j.ID, p.Renumbered())
+			m.renumbered = s.jobs.Renumbered(j.ID)
+		}
 	default:
 		s.keepLearnt(p, branch.older.All())
 	}

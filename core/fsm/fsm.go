@@ -112,11 +112,12 @@ type Machine struct {
 	hashBuf  []byte
 
 	// These fields describe the job that has output in the current entry. They become its outbox.JobMark.
-	replacing   bool   // it is an import or a refresh
-	backfilling bool   // it is an import or a backfill
-	forgetting  bool   // it is a forget
-	repairing   bool   // it is a repair
-	backfillID  uint64 // its ID if it is a backfill, and otherwise 0
+	replacing   bool     // it is an import or a refresh
+	backfilling bool     // it is an import or a backfill
+	forgetting  bool     // it is a forget
+	repairing   bool     // it is a repair
+	backfillID  uint64   // its ID if it is a backfill, and otherwise 0
+	renumbered  []string // see job.Set.Renumbered
 
 	announced   *engine.Plan // keeps the joins that were prepared for the next change; see PrepareItem
 	announcedAt int64        // when that change was announced, µs of tick time
@@ -294,6 +295,7 @@ func (m *Machine) apply(e raftstore.Entry, poison bool) any {
 	m.forgetting = false
 	m.repairing = false
 	m.backfillID = 0
+	m.renumbered = nil
 	m.readings.NextRound()
 	s.tracker.BeginEntry()
 	m.input = engine.Input{Index: e.Index, Batches: m.input.Batches[:0]}
@@ -452,7 +454,7 @@ func (m *Machine) finish(run bool) any {
 	if rewritten := s.jobs.Output(out.Changes); rewritten != nil {
 		s.outbox.MarkJob(outbox.JobMark{Changes: len(rewritten), Alone: len(changes) == 0, BackfillID: m.backfillID,
 			Backfill: m.backfilling, Forget: m.forgetting, Repair: m.repairing, Replaces: m.replacing,
-			Durable: s.features().Has(feature.JobMarks)})
+			Renumbered: m.renumbered, Durable: s.features().Has(feature.JobMarks)})
 		changes = append(rewritten, changes...)
 	}
 	s.outbox.Append(s.index, s.time, changes, out.Alerts)

@@ -85,6 +85,7 @@ func (m *Machine) jobStep(d []byte) error {
 	m.noteCauseForEndpoints(step.ID)
 	if m.st.causedBy(step.ID, job.Backfill) {
 		m.backfillID = step.ID
+		m.renumbered = m.st.jobs.Renumbered(step.ID)
 	}
 	return m.st.jobs.Apply(m.st.entry(), &step)
 }

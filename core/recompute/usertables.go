@@ -55,6 +55,15 @@ func (r *Runner) userTableWarnings(cause job.Cause, p *Planned) (warnings []Sink
 	return warnings
 }
 
+// RewritesUserTable reports whether a planned backfill writes rows to the cassandra_table of a table that it may not
+// have changed.
+func (r *Runner) RewritesUserTable(p *Planned, table string) bool {
+	before, after := p.catalog.Tables()
+	was, _ := FindTable(before, table)
+	is, _ := FindTable(after, table)
+	return keepsUserTable(&was, &is) && r.userSink(&is) != nil && r.uncomparedRows(&was, &is, p) != ""
+}
+
 // uncomparedRows describes the rows that an edit writes even if it does not change them, as the subject of a sentence.
 // It returns "" if there are none.
 func (r *Runner) uncomparedRows(was, is *sinks.Table, p *Planned) string {

@@ -175,7 +175,7 @@ func (r *Runner) raise() {
 
 	r.noteProblem(r.guard(func() error {
 		r.state.engine.Raise(level)
-		return nil
+		return r.state.engine.UpgradeWithoutHistory()
 	}))
 	r.checkpoint()
 }

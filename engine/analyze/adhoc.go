@@ -80,7 +80,7 @@ func (b *binder) bind(e sql.Expr) expr.Expr {
 // call binds a function or operator of the query in its dialect. The body of a declared function is always Spark's SQL.
 func (b *binder) call(pos sql.Pos, name string, args ...expr.Expr) expr.Expr {
 	if b.a.dialect == nil || inFunction(pos) {
-		return b.a.asDeclared(name, call(pos, name, args...))
+		return b.a.asDeclared(call(pos, name, args...))
 	}
 	return checked(pos)(b.a.dialect.Call(name, args...))
 }

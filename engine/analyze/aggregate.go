@@ -81,7 +81,7 @@ func (s *selection) bindCalls(input *binder, n *plan.Aggregate, out *rel, calls 
 	// place adds an aggregate to the operator and returns its output column.
 	place := func(c *sql.Call, call plan.AggCall) expr.Expr {
 		call = s.restrictToReadings(c, call)
-		at := len(n.Keys) + s.a.addCall(n, call)
+		at := len(n.Keys) + addCall(n, call)
 		if at == len(out.attrs) {
 			// The aggregate is new, so it has no column yet.
 			out.attrs = append(out.attrs, attr{name: oneLine(c.Text), typ: call.Func.Result(), hidden: true})
@@ -148,13 +148,9 @@ func (s *selection) outerAggregates(e sql.Expr) []*sql.Call {
 }
 
 // addCall adds an aggregate to n unless n already has the same one. It returns the index of the aggregate in n.Calls.
-func (a *analyzer) addCall(n *plan.Aggregate, c plan.AggCall) int {
+func addCall(n *plan.Aggregate, c plan.AggCall) int {
 	for i, have := range n.Calls {
 		if have.Key == c.Key {
-			a.noteAllShared(have.Args, c.Args)
-			if have.Filter != nil && c.Filter != nil {
-				a.noteShared(have.Filter, c.Filter)
-			}
 			return i
 		}
 	}
@@ -211,7 +207,6 @@ func (s *selection) groupKeys(in *binder) ([]expr.Expr, [][]int) {
 		x := s.groupKey(in, e)
 		for i, k := range keys {
 			if k.String() == x.String() {
-				s.a.noteShared(k, x)
 				return i
 			}
 		}

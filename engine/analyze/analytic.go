@@ -51,11 +51,6 @@ func (s *selection) analytics() {
 			at = len(nodes)
 			nodes = append(nodes, node)
 			texts = append(texts, text)
-		} else {
-			s.a.noteAllShared(nodes[at].Partition, node.Partition)
-			for i := range min(len(nodes[at].Order), len(node.Order)) {
-				s.a.noteShared(nodes[at].Order[i].Expr, node.Order[i].Expr)
-			}
 		}
 		nodes[at].Calls = append(nodes[at].Calls, call)
 		placed[c] = [2]int{at, len(nodes[at].Calls) - 1}
@@ -339,9 +334,6 @@ func (b *binder) frame(c *sql.Call, spec *sql.WindowSpec, n *plan.Analytic) plan
 	if f.Rows && b.a.corrects(feature.FarFrames) {
 		out.Start.I = min(out.Start.I, math.MaxInt32)
 		out.End.I = min(out.End.I, math.MaxInt32)
-	}
-	if f.Rows && max(out.Start.I, out.End.I) > math.MaxInt64-math.MaxInt32 {
-		b.a.noteUncorrected("the offset of a ROWS frame overflows, where UNBOUNDED FOLLOWING would not")
 	}
 	return out
 }

@@ -54,7 +54,6 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 	r = r.visible()
 	a.addWindowNotes(r.node)
 	out := &plan.Query{Root: r.node, SQL: opt.Text, Clock: a.clock, Notes: a.notes, Notices: slices.Compact(a.notices)}
-	out.Uncorrected = a.uncorrected
 
 	if opt.Level != nil {
 		plan.RewriteExprs(out.Root, func(e expr.Expr) expr.Expr { return expr.AtLevel(e, opt.Level) })

@@ -31,9 +31,8 @@ type analyzer struct {
 	// ranges lists the filters that stand for a client's time range.
 	ranges []rangeFilter
 
-	notes       []string // become plan.Query.Notes
-	notices     []string // become plan.Query.Notices
-	uncorrected []string // become plan.Query.Uncorrected
+	notes   []string // become plan.Query.Notes
+	notices []string // become plan.Query.Notices
 
 	nested nested
 
@@ -269,6 +268,8 @@ type Options struct {
 	// Declared is the feature level at which a continuous query was declared. The query keeps the semantics of that
 	// level. 0 means the newest level.
 	Declared int
+	// AsFormerRule plans a rule without the corrections of feature.CorrectedRules.
+	AsFormerRule bool
 
 	// Ordered, if set, is called for each first or last that is computed by event time.
 	Ordered func(Ordered)

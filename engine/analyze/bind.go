@@ -198,9 +198,6 @@ func (g *grouping) key(e sql.Expr) (expr.Expr, bool) {
 		}
 
 		text = x.String()
-		if i := slices.Index(g.texts, text); i >= 0 {
-			probe.a.noteShared(g.keys[i], x)
-		}
 	}
 
 	if i := slices.Index(g.texts, text); i >= 0 {

@@ -55,52 +55,24 @@ func (a *analyzer) declared() feature.At {
 	return feature.At(cmp.Or(a.opt.Declared, feature.NewestLevel))
 }
 
-// corrects reports whether the plan includes a correction. A table follows the level of its declaration. A rule has no such
-// level and is planned again at every restore, so it keeps the former plan, which is the same on all nodes.
+// corrects reports whether the plan includes a correction. A table follows the level of its declaration. A rule has no
+// such level, and follows that of the cluster from feature.CorrectedRules on.
 func (a *analyzer) corrects(f feature.Feature) bool {
-	isRule := a.opt.Declared == 0 && a.opt.Level != nil
-	return !isRule && a.declared().Has(f)
-}
-
-// noteUncorrected records a result that may be wrong, because the plan does not include a correction.
-func (a *analyzer) noteUncorrected(text string) {
-	if !slices.Contains(a.uncorrected, text) {
-		a.uncorrected = append(a.uncorrected, text)
+	if isRule := a.opt.Declared == 0 && a.opt.Level != nil; isRule {
+		return feature.Live(a.opt.Level).Has(feature.CorrectedRules) && !a.opt.AsFormerRule
 	}
+	return a.declared().Has(f)
 }
 
-// asDeclared undoes the corrections of a call of the function name that would change the plan of a stored query.
-func (a *analyzer) asDeclared(name string, call expr.Expr) expr.Expr {
+// asDeclared undoes the corrections of a call that would change the plan of a stored query.
+func (a *analyzer) asDeclared(call expr.Expr) expr.Expr {
 	if !a.corrects(feature.FormatOptions) {
 		call = expr.WithoutOptions(call)
 	}
-
 	if !a.corrects(feature.CorrectedFunctions) {
-		former, replaced := expr.UncorrectedIfConstant(call)
-		if replaced && expr.Fold(former).String() != expr.Fold(call).String() {
-			a.noteUncorrected("a call of " + name + " with constant arguments has a wrong result")
-		}
-		call = former
+		call = expr.UncorrectedIfConstant(call)
 	}
 	return call
-}
-
-// noteShared is called where the plan uses kept in place of other, because both have the same text. Before
-// feature.FormatOptions, they may still differ in the options of a call.
-func (a *analyzer) noteShared(kept, other expr.Expr) {
-	if a.corrects(feature.FormatOptions) {
-		return
-	}
-	if name := expr.OtherOptions(kept, other); name != "" {
-		a.noteUncorrected("calls of " + name + " that differ only in their options share one result")
-	}
-}
-
-// noteAllShared calls noteShared for the expressions of two lists with the same texts.
-func (a *analyzer) noteAllShared(kept, others []expr.Expr) {
-	for i := range min(len(kept), len(others)) {
-		a.noteShared(kept[i], others[i])
-	}
 }
 
 // byPeriodKeys reports whether only plan.PeriodKeys may close a group. It uses the level of the declaration, because

@@ -238,7 +238,6 @@ func (s *selection) sortAbove(out *rel, items []item) *rel {
 		} else if x, err := s.b.try(o.Expr); err == nil {
 			for i, it := range items {
 				if it.expr.String() == x.String() {
-					s.a.noteShared(it.expr, x)
 					o.Expr = &ordinalRef{Ident: &sql.Ident{Pos: o.Pos, Parts: []string{it.name}}, at: i}
 					break
 				}

@@ -186,11 +186,7 @@ func (p *spanPlan) arguments(b *binder) (time int, args [][]expr.Expr, ok bool) 
 		return time, args, false
 	}
 
-	ok = err == nil && time >= 0 && time < b.rel.width()
-	if ok && unusable {
-		p.a.noteUncorrected("its time-weighted aggregates all use the time argument of the last one")
-	}
-	return time, args, ok
+	return time, args, err == nil && time >= 0 && time < b.rel.width()
 }
 
 // spanCutter holds the state of a spanPlan while it cuts the spans of one relation.

@@ -358,7 +358,7 @@ func (b *binder) correlatedAggregate(e *sql.ScalarSubquery, in *plannedSubquery)
 	empty := map[*sql.Call]expr.Expr{}
 	for _, c := range findCalls(in.sel.Items[0].Expr, isAggregate) {
 		call := own.aggregateCall(c)
-		at := b.a.addCall(n, call)
+		at := addCall(n, call)
 		if len(n.Keys)+at == len(out.attrs) {
 			out.attrs = append(out.attrs, attr{typ: call.Func.Result(), hidden: true})
 		}

@@ -215,7 +215,6 @@ func (s *selection) lagColumn(c *sql.Call, by []expr.Expr, time, x expr.Expr, ig
 	for i, have := range n.Calls {
 		sameLag := have.Name == "lag" && have.IgnoreNulls == ignoreNulls
 		if sameLag && len(have.Args) == 1 && have.Args[0].String() == x.String() {
-			s.a.noteShared(have.Args[0], x)
 			return s.b.rel.column(len(n.Input.Schema().Fields) + i)
 		}
 	}

@@ -41,9 +41,9 @@ type Change struct {
 	Tables []string
 	// Anew names the streaming tables that discard their state, because they are recomputed from history.
 	Anew []string
-	// NewIDs names the tables of Anew that a backfill recomputes, so that their rows may get the IDs of this feature
-	// level.
-	NewIDs []string
+	// Upgrade names outdated tables that get the plan and the row IDs of this feature level. Those that are not in Anew
+	// are cut over; see upgrade.go.
+	Upgrade []string
 
 	// Set becomes the set of the new and changed declarations. Unchanged ones stay in their current set.
 	Set string

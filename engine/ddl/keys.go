@@ -198,5 +198,6 @@ func (r *Relation) inheritFrom(was *Relation) {
 	r.Edits = was.Edits
 	r.IDSalt = was.IDSalt
 	r.IDLevel = was.IDLevel
+	r.IDsFrom = was.IDsFrom
 	r.CountedJoins = was.CountedJoins
 }

@@ -259,7 +259,7 @@ func (p *planner) buildRelation(old *Relation, d *declaration) *Relation {
 	set := p.change.Set
 	switch {
 	case d == nil:
-		if !p.affectsTable(old) && !p.expandsDifferently(old) && !containsFold(p.change.Anew, old.Name) {
+		if !p.affectsTable(old) && !p.expandsDifferently(old) && !p.forcesReplanning(old.Name) {
 			return old
 		}
 
@@ -483,11 +483,19 @@ func isBroken(err error) bool {
 }
 
 // analyse plans the query of a streaming table. An existing table stays at the feature level of its running plan if it
-// can keep its state that way. Otherwise the query is planned at the current level.
+// can keep its state that way, and is not upgraded. Otherwise the query is planned at the current level.
 func (p *planner) analyse(old *Relation, st sql.Statement) (*Relation, []error) {
 	settings := &Relation{Now: p.Now, Planned: *p.Level, Options: plan.Options{AllowedLateness: undecided}}
 	if old != nil {
 		settings.Now = old.Now
+	}
+
+	if old != nil && p.upgrades(old.Name) && p.features().Has(feature.TableUpgrades) {
+		settings.WasAppendOnly = old.WasAppendOnly || old.Changelog == plan.AppendOnly
+		// If a correction refuses the query, the table keeps its plan, and stays outdated.
+		if r, errs := p.declareExpanded(st, settings); len(errs) == 0 {
+			return r, nil
+		}
 	}
 
 	if old != nil && old.Planned != *p.Level {
@@ -524,8 +532,8 @@ func (p *planner) buildStreamingTable(old *Relation, st sql.Statement) (*Relatio
 			s.Effect = KeepsState
 			s.Reason = "only its calls of functions change"
 		}
-		if s.Effect == Unchanged && !p.affectsTable(old) && !containsFold(p.change.Anew, r.Name) {
-			s.Warning = cmp.Or(old.Suspended, p.advice(old))
+		if s.Effect == Unchanged && !p.affectsTable(old) && !p.forcesReplanning(r.Name) {
+			s.Warning = cmp.Or(old.Suspended, old.Advice(*p.Level))
 			p.plan.Steps = append(p.plan.Steps, s)
 			return old, nil
 		}
@@ -547,6 +555,11 @@ func (p *planner) buildStreamingTable(old *Relation, st sql.Statement) (*Relatio
 
 	p.saltIDs(old, r, s.Effect)
 	p.chooseIDLevel(old, r)
+	if old != nil && p.cutsOver(r.Name) {
+		if err := p.cutOver(&continued, &s); err != nil {
+			return nil, []error{err}
+		}
+	}
 
 	// A table without state has results only from the newest reading on.
 	if s.Effect == IsNew || s.Effect == StartsEmpty {
@@ -587,8 +600,10 @@ func (p *planner) completeEditStep(old, r *Relation, stateless bool, s *Step) {
 	}
 
 	if containsFold(p.change.Anew, r.Name) && s.Effect != StartsEmpty {
-		if containsFold(p.change.NewIDs, r.Name) {
+		if p.upgrades(r.Name) && old.HasOutdatedIDs() {
 			s.Because("its rows get IDs that are all different")
+		} else if p.upgrades(r.Name) {
+			s.Because("it gets the corrections of this release")
 		} else if s.Effect == Unchanged {
 			s.Because("a table that it reads is recomputed")
 		}

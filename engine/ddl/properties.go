@@ -69,34 +69,11 @@ func (p *planner) warnOfProperties(r *Relation, s *Step) {
 	if !p.features().Has(feature.ColumnBounds) {
 		return
 	}
-	for _, text := range append(r.gapWarnings(), r.nullTimeWarning(), r.shapeWarning(), r.Advice()) {
+	for _, text := range append(r.gapWarnings(), r.nullTimeWarning(), r.shapeWarning(), r.Advice(*p.Level)) {
 		if text != "" {
 			s.warn(text)
 		}
 	}
-}
-
-// advice returns Relation.Advice, or "" while the feature level is too low to follow it.
-func (p *planner) advice(r *Relation) string {
-	if !p.features().Has(feature.DistinctRowIDs) {
-		return ""
-	}
-	return r.Advice()
-}
-
-// Advice explains why a table that an earlier release created can lose rows or has wrong results, and how to fix it. It
-// returns "" for other tables.
-func (r *Relation) Advice() string {
-	var advice []string
-	if r.HasOutdatedIDs() {
-		advice = append(advice, fmt.Sprintf("it can lose rows, because an earlier release created it and %s; to correct it, run "+
-			"signalbox apply --upgrade %s", r.properties.Flaws, r.Name))
-	}
-	if r.Query != nil && len(r.Query.Uncorrected) > 0 {
-		advice = append(advice, "it keeps the plan of an earlier release, in which "+strings.Join(r.Query.Uncorrected, ", and ")+
-			"; to correct it, create the table again, but first run signalbox check on its files, as its query may now be refused")
-	}
-	return strings.Join(advice, "; ")
 }
 
 // JoinDelay is how much longer (µs) than its DELAY a table waits, because its input comes from a join of two streams.

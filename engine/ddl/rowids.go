@@ -14,17 +14,19 @@ import (
 // when a table is declared or edited: a salt (Relation.IDSalt), and the feature level whose rules apply
 // (Relation.IDLevel). IDs are outdated if the rules of an earlier level can make the table lose rows. The stored rows
 // of a dropped table count too, because a new table of the same name finds them.
+
 // Dropped describes the rows that a dropped table has left in databases.
 type Dropped struct {
 	Name, Text   string
 	Time, IDSalt string // see timeExpression and Relation.IDSalt
 	IDLevel      int    // Relation.IDLevel if the table had outdated IDs, and otherwise 0
+	IDsFrom      int64  // see Relation.IDsFrom
 }
 
 // AsDropped returns the record that a streaming table of the catalog would leave if it were dropped.
 func (c *Catalog) AsDropped(r *Relation) Dropped {
 	time, _ := c.timeExpression(r)
-	d := Dropped{Name: r.Name, Text: r.Text, Time: time, IDSalt: r.IDSalt}
+	d := Dropped{Name: r.Name, Text: r.Text, Time: time, IDSalt: r.IDSalt, IDsFrom: r.IDsFrom}
 	if r.HasOutdatedIDs() {
 		d.IDLevel = r.IDLevel
 	}
@@ -88,16 +90,17 @@ func (p *planner) saltIDs(old, r *Relation, effect Effect) {
 
 // chooseIDLevel decides whether a table gets the ID rules of feature.DistinctRowIDs. These rules change the IDs only of
 // a query that can lose rows without them. A revision or a job would then duplicate its stored rows, so such a table
-// keeps its old rules until a backfill replaces those rows.
+// keeps its old rules until it is upgraded.
 func (p *planner) chooseIDLevel(old, r *Relation) {
 	former, _ := p.findDropped(r.Name)
 	switch {
 	case !p.features().Has(feature.DistinctRowIDs):
 		r.IDLevel = oldIDLevel
-	case containsFold(p.change.NewIDs, r.Name) && containsFold(p.change.Anew, r.Name):
+	case p.upgrades(r.Name) && (old == nil || old.HasOutdatedIDs()):
 		r.IDLevel = *p.Level
 	case old == nil:
 		r.IDLevel = cmp.Or(former.IDLevel, *p.Level)
+		r.IDsFrom = former.IDsFrom
 	case !old.HasOutdatedIDs():
 		// The rules matter for the state too, so they change only if an edit needs that. A join that begins to count
 		// would change the IDs of the table's readers.

@@ -104,12 +104,11 @@ func (p *planner) buildRule(r, old *Rule) *Rule {
 
 	p.plan.Changes = p.plan.Changes || !same
 	if same && !p.inputsChange(old.Reads) {
-		p.warnOfUncorrected(old, s)
 		return old
 	}
 
 	next := *r
-	err := p.planRule(&next, r.Rule, &recordingCatalog{Catalog: p})
+	err := p.planRule(&next, r.Rule, &recordingCatalog{Catalog: p}, same)
 	if err == nil && p.features().Has(feature.RuleAnalysis) { // At lower levels, its first row suspends such a rule.
 		err = next.checkTypes()
 	}
@@ -119,7 +118,6 @@ func (p *planner) buildRule(r, old *Rule) *Rule {
 	}
 
 	s.Warning = cmp.Or(s.Warning, p.staleClockWarning(&next), p.sharedAlertWarning(&next), next.Hidden(), p.slidingWindowWarning(&next))
-	p.warnOfUncorrected(&next, s)
 
 	if same {
 		next.Suspended = old.Suspended
@@ -166,12 +164,13 @@ func (r *Rule) checkTypes() error {
 // RestoreRule plans a rule as it was planned before.
 func (s *State) RestoreRule(r alert.Rule, set string) (*Rule, error) {
 	out := &Rule{Rule: r, Set: set}
-	return out, s.planRule(out, r, &recordingCatalog{Catalog: s.Catalog})
+	return out, s.planRule(out, r, &recordingCatalog{Catalog: s.Catalog}, true)
 }
 
 // planRule sets the Query, Sources and Reads of r by analysing the definition def over the known relations. If that
-// fails and def names no time, it tries again with the time that timeOf finds.
-func (s *State) planRule(r *Rule, def alert.Rule, known *recordingCatalog) error {
+// fails and def names no time, it tries again with the time that timeOf finds. running says that the definition is in
+// force already.
+func (s *State) planRule(r *Rule, def alert.Rule, known *recordingCatalog, running bool) error {
 	if err := def.Validate(); err != nil {
 		return err
 	}
@@ -181,13 +180,19 @@ func (s *State) planRule(r *Rule, def alert.Rule, known *recordingCatalog) error
 		return withoutPosition(err)
 	}
 
-	q, err := analyze.Query(st, s.withOptionalColumns(known),
-		analyze.Options{Streaming: true, Mode: plan.Append, Live: true, Level: s.Level, Text: text})
+	options := analyze.Options{Streaming: true, Mode: plan.Append, Live: true, Level: s.Level, Text: text}
+	q, err := analyze.Query(st, s.withOptionalColumns(known), options)
+	if err != nil && running {
+		// A correction may refuse what an earlier release has accepted. The rule must go on alerting.
+		options.AsFormerRule = true
+		q, err = analyze.Query(st, s.withOptionalColumns(known), options)
+	}
+
 	// If the analysis succeeds although from has no column time, a joined table has supplied it.
 	mayLackTime := err != nil && def.Time == "" && s.features().Has(feature.RuleAnalysis)
 	if time := s.timeOf(known, def.From); mayLackTime && time != "" {
 		def.Time = time
-		return s.planRule(r, def, known)
+		return s.planRule(r, def, known, running)
 	}
 
 	if isBroken(err) {
@@ -254,16 +259,6 @@ func (s *State) timeOf(known analyze.Catalog, from string) string {
 		return "now()"
 	}
 	return ""
-}
-
-// warnOfUncorrected adds a warning if a result in the rule may be wrong. Rules do not get the corrections that change a
-// plan, but new tables do from the level of feature.CorrectedFunctions on.
-func (p *planner) warnOfUncorrected(rule *Rule, s *Step) {
-	if rule.Query == nil || len(rule.Query.Uncorrected) == 0 || !p.features().Has(feature.CorrectedFunctions) {
-		return
-	}
-	s.warn("in a rule, " + strings.Join(rule.Query.Uncorrected, ", and ") +
-		"; compute this in a streaming table, and let the rule read that table")
 }
 
 // sharedAlertWarning returns a warning if a rule without by reads the rows of several devices, and otherwise "".

@@ -23,6 +23,9 @@ type Continued struct {
 	// it had, each with its new place.
 	Aggregate *plan.Aggregate
 	Saved     []stream.Saved
+
+	// GetsNewIDs is set if the table is cut over to the row IDs of this feature level. The engine then sets Is.IDsFrom.
+	GetsNewIDs bool
 }
 
 // remapAggregates records that the aggregation to takes over the groups of from. places has the new index of each aggregate

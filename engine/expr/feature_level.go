@@ -2,7 +2,6 @@ package expr
 
 import (
 	"slices"
-	"strings"
 
 	"signalbox/engine/column"
 	"signalbox/internal/feature"
@@ -34,24 +33,6 @@ func WithoutOptions(call Expr) Expr {
 	return &c
 }
 
-// OtherOptions compares two expressions with the same text. It returns the name of a function that they call with
-// different options, or "" if there is none. See WithoutOptions.
-func OtherOptions(a, b Expr) string {
-	x, isCall := a.(*scalar)
-	if y, ok := b.(*scalar); ok && isCall && x.options != y.options {
-		name, _, _ := strings.Cut(x.name, "<") // the result type may follow
-		return name
-	}
-
-	as, bs := a.Children(), b.Children()
-	for i := range min(len(as), len(bs)) {
-		if name := OtherOptions(as[i], bs[i]); name != "" {
-			return name
-		}
-	}
-	return ""
-}
-
 // WithOptions undoes WithoutOptions.
 func WithOptions(call Expr) Expr {
 	s, ok := call.(*scalar)
@@ -65,15 +46,15 @@ func WithOptions(call Expr) Expr {
 
 // UncorrectedIfConstant gives a call with constant arguments its result from before feature.CorrectedFunctions at all levels.
 // Plans from before that feature have folded the call, so their fingerprints contain that result. Any other call is
-// returned as it is, and replaced is false.
-func UncorrectedIfConstant(call Expr) (_ Expr, replaced bool) {
+// returned as it is.
+func UncorrectedIfConstant(call Expr) Expr {
 	s, ok := call.(*scalar)
 	if !ok || s.uncorrected == nil {
-		return call, false
+		return call
 	}
 	for _, a := range s.args {
 		if _, constant := Constant(Fold(a)); !constant {
-			return call, false
+			return call
 		}
 	}
 
@@ -81,7 +62,7 @@ func UncorrectedIfConstant(call Expr) (_ Expr, replaced bool) {
 	c.eval = s.uncorrected.eval
 	c.metered = s.uncorrected.metered
 	c.uncorrected = nil
-	return &c, true
+	return &c
 }
 
 // implementation returns the call whose eval or metered applies at the current feature level.

@@ -243,31 +243,6 @@ func PeriodKeys(n Node, keys []expr.Expr) []expr.Expr {
 	return slices.DeleteFunc(slices.Clone(keys), func(key expr.Expr) bool { return field(key) > missing })
 }
 
-// SkipsCalendarField reports whether a query has groups or partitions that close later when only their PeriodKeys are
-// considered than when all their keys are.
-func SkipsCalendarField(root Node) bool {
-	skips := func(in Node, keys []expr.Expr) bool {
-		byAll, _ := Ending(in, keys)
-		byPeriod, _ := Ending(in, PeriodKeys(in, keys))
-		return byAll != nil && (byPeriod == nil || byPeriod.String() != byAll.String())
-	}
-
-	return Any(root, func(n Node) bool {
-		switch n := n.(type) {
-		case *Aggregate:
-			written := n.Keys
-			if n.Added {
-				written = written[:len(written)-1]
-			}
-			return n.Computed && skips(n.Input, written)
-		case *Analytic:
-			period, _ := n.Period()
-			return period != nil && skips(n.Input, n.Partition)
-		}
-		return false
-	})
-}
-
 // endingCandidates lists the timestamps that can be computed from the keys and may close a group, the best candidate first.
 func endingCandidates(n Node, keys []expr.Expr) (times []expr.Expr) {
 	number := func(v int64) expr.Expr { return expr.NewLiteral(column.Of(column.Int), column.I64(v)) }

@@ -388,9 +388,6 @@ type Query struct {
 	Clock     *expr.Clock // what current_timestamp() reads in a continuous query, nil without one
 	Notes     []string    // assumptions and pitfalls that the analyser found, and what to write instead
 	Notices   []string    // warnings for the reader of an ad hoc query's result
-
-	// Uncorrected describes the results that may be wrong, because the plan must stay as an earlier release made it.
-	Uncorrected []string
 }
 
 // Options are the options of a streaming table (CREATE STREAMING TABLE … OPTIONS).

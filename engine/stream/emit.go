@@ -108,7 +108,7 @@ func (e *emitter) keyCells(t *agg.GroupTable, g int32, pos []int) {
 // values appends the results of group g to the output columns from position at on.
 func (e *emitter) values(accs []agg.Accumulator, g int32, at int) {
 	work := agg.Visited
-	if !feature.At(e.p.opt.Level).Has(feature.RestoreInvariance) {
+	if !e.p.corrects(feature.RestoreInvariance) {
 		work = agg.Held
 	}
 

@@ -71,7 +71,7 @@ func (m *fanOut) begin() {
 // adds the retractions of the further rows that the earlier version may have given, and returns their number. How many
 // rows that version gave is not stored, so it retracts up to the most that any row has given.
 func (m *fanOut) addRetractions(c *chunk, from int32, k int) (more int) {
-	if c.revs == nil || c.completeness.Unchanged || !feature.At(m.p.opt.Level).Has(feature.Retractions) {
+	if c.revs == nil || c.completeness.Unchanged || !m.p.corrects(feature.Retractions) {
 		return 0
 	}
 
@@ -167,9 +167,14 @@ func (m *fanOut) send(c *chunk, sel []int32) {
 	if m.needsIDs || c.ids != nil {
 		m.ids = c.appendIDs(m.ids[:0], m.p, m.from)
 		for i, k := range m.kth {
-			if k > 0 {
-				m.ids[i] = childID(m.ids[i], int64(m.step)<<32|int64(k))
+			if k == 0 {
+				continue
 			}
+			step := m.step
+			if m.p.keepsFormerID(c, int(m.from[i])) {
+				step = 0
+			}
+			m.ids[i] = childID(m.ids[i], int64(step)<<32|int64(k))
 		}
 		m.c.ids = m.ids
 	}

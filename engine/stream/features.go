@@ -6,6 +6,13 @@ import "signalbox/internal/feature"
 // feature.At(p.opt.Level).
 func (p *Pipeline) features() feature.Set { return feature.Live(p.opt.Current) }
 
+// corrects reports whether the query has a correction of totals or retractions. Before feature.TableUpgrades, only the
+// tables that were declared with the correction have it. A rule has no level, and no state for such corrections.
+func (p *Pipeline) corrects(f feature.Feature) bool {
+	isTable := p.opt.Level != 0
+	return feature.At(p.opt.Level).Has(f) || (isTable && p.features().Has(feature.TableUpgrades))
+}
+
 // extendedSuffix marks a state that has the fields which the features in extendsState need.
 const extendedSuffix = "+finality"
 

@@ -418,7 +418,7 @@ func (o *staticJoinOp) exists(c *chunk, sel []int32, passed []bool) {
 		return (answers[r] == answerYes && o.kind == plan.Semi) || (answers[r] == answerNo && o.kind == plan.Anti)
 	}
 	// If rows can replace earlier ones, a revision that no longer passes must retract its earlier version.
-	if (c.del != nil || c.revs != nil) && feature.At(o.p.opt.Level).Has(feature.Retractions) {
+	if (c.del != nil || c.revs != nil) && o.p.corrects(feature.Retractions) {
 		o.revised.push(c, passes, o.fan.next)
 		return
 	}

@@ -190,7 +190,7 @@ func (o *keyedOp) touchGlobalGroup() (due bool) {
 // a table that has no rows sends no batch, however many readings arrive.
 func (p *Pipeline) totalsEmptyTables() bool {
 	readsTable := slices.ContainsFunc(p.scans, func(s *scanOp) bool { return s.tableLow != nil })
-	return readsTable && feature.At(p.opt.Level).Has(feature.TotalsOfEmptyTables)
+	return readsTable && p.corrects(feature.TotalsOfEmptyTables)
 }
 
 // emitBulk emits all touched groups of an inner aggregate, column by column.

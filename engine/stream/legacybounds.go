@@ -11,8 +11,8 @@ import (
 )
 
 // This file finds the bounds of time columns as feature levels 1 to 8 do. A bound is the least value that the column
-// can have in rows that are still to come. The file serves log entries of those levels, and the SQL on agents, which
-// stays at level 6. Their output is fixed, including the cases in which no bound is found. From level 9 on, bounds.go
+// can have in rows that are still to come. The file serves log entries of those levels, and the journals that agents
+// wrote at level 6. Their output is fixed, including the cases in which no bound is found. From level 9 on, bounds.go
 // replaces it.
 
 // unknownLow is the lowFunc of a time without a bound.

@@ -17,7 +17,7 @@ func (p *Pipeline) saveOrLoad(f *fields) {
 	f.Pass(&p.watermark, &p.ttlTime, &p.index, &p.tick, &p.ended)
 	f.Pass(&c.RowsIn, &c.RowsOut, &c.Late, &c.LatePartly, &c.Failed, &c.StateLimited,
 		&c.ClosedEvict, &c.Expired, &c.Finals, &c.WindowsEvict, &c.Revised)
-	if feature.At(p.opt.Level).Has(feature.Retractions) {
+	if p.corrects(feature.Retractions) {
 		f.Pass(&p.maxFanOut)
 	}
 	if !p.markFields(f) {

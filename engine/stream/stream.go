@@ -222,6 +222,7 @@ type Options struct {
 
 	ID      string // identifies the query, and goes into its row IDs
 	Salt    string // changes all row IDs, including those that are passed on from another table
+	IDsFrom int64  // the event time before which rows keep the IDs of the first level, or 0
 	Level   int    // the feature level at which the query was declared
 	Current *int   // the feature level at which the engine runs; nil means the newest
 	Table   plan.Options

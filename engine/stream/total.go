@@ -293,7 +293,7 @@ func (o *totalOp) wants() bool { return false }
 
 // showsEmptyTotal reports whether a total without keys is due although no row has reached it.
 func (o *totalOp) showsEmptyTotal() bool {
-	hadReadings := o.p.hasData && feature.At(o.p.opt.Level).Has(feature.EmptyTotals)
+	hadReadings := o.p.hasData && o.p.corrects(feature.EmptyTotals)
 	return o.overTable || hadReadings || o.p.totalsEmptyTables()
 }
 

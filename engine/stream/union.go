@@ -41,6 +41,9 @@ func (o *unionOp) push(c *chunk) {
 	if o.mask != 0 {
 		o.ids = c.appendIDs(o.ids[:0], o.p, nil)
 		for i := range o.ids {
+			if o.p.keepsFormerID(c, i) {
+				continue
+			}
 			half := o.ids[i][:8]
 			binary.BigEndian.PutUint64(half, binary.BigEndian.Uint64(half)^o.mask)
 		}

@@ -321,9 +321,9 @@ var infoByCode = map[Code]Info{
 		Meaning: "No poll of a static table's source has succeeded yet.",
 		Remedy:  "Wait for the first poll. If it fails, `source_failing` has the cause."},
 	TableOutdated: {Class: Advice,
-		Meaning: "A table was created by outdated rules: it can lose rows, has wrong results, or closes its calendar groups too early.",
-		Remedy: "Run the `signalbox apply --upgrade` of the message. If it names none, run `signalbox check`, " +
-			"then drop the table and apply the file again."},
+		Meaning: "A table of an earlier release has not got its corrections yet.",
+		Remedy: "Wait for the leader to upgrade it. If the message says that this would lose something, " +
+			"`signalbox apply --upgrade` shows the loss and asks for your consent."},
 	TableUncompressed: {Class: Advice,
 		Meaning: "A table is large and uncompressed in `results.db`.",
 		Remedy:  "Declare `compress_after`."},

@@ -366,4 +366,9 @@ const (
 	ForgottenAlerts Feature = 10*perLevel + iota
 	// StateSections stores the operator state of a table with its length, so that it can be skipped without the plan.
 	StateSections
+	// CorrectedRules plans rules with the corrections that only tables had.
+	CorrectedRules
+	// TableUpgrades plans all tables again when the level rises. Those whose plan or row IDs differ are outdated, and
+	// a change can upgrade them with or without a backfill.
+	TableUpgrades
 )

@@ -116,13 +116,16 @@ func TestAnUpgradeLeavesTheRowsBeforeHistory(t *testing.T) {
 func TestNewIDsNeverDoubleRowsWithoutATime(t *testing.T) {
 	sql := twoExplodes("bus")
 	s := upgradedSite(t, sql, true)
-	if _, err := s.upgrade("x"); err == nil || !strings.Contains(err.Error(), "another name") {
-		t.Errorf("the upgrade: %v", err)
-	}
-
 	s.edit(strings.Replace(sql, "+ 100", "+ 200", 1), siteTime(0))
 	s.hasRowsPerReading("after an edit", 3)
 	if s.advice() == "" {
 		t.Error("the advice has ended")
 	}
+
+	if _, err := s.upgrade("x"); err != nil || s.advice() != "" {
+		t.Errorf("the upgrade: %v, advice %q", err, s.advice())
+	}
+	s.hasRowsPerReading("after the upgrade", 3)
+	s.edit(sql, siteTime(0))
+	s.hasRowsPerReading("after the next edit", 3)
 }

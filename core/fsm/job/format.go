@@ -232,6 +232,9 @@ func (s *Set) Fields(f *wire.Fields, level int) {
 		if t := (*j).tail; t != nil {
 			wire.Uint(f, &t.logged)
 		}
+		if feature.At(level).Has(feature.TableUpgrades) {
+			f.Strings(&(*j).renumbered)
+		}
 	})
 }
 

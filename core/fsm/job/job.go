@@ -104,6 +104,8 @@ type Job struct {
 
 	// compared holds the comparisons of a pass, from before its commit to its end.
 	compared []comparison
+	// renumbered lists the append-only tables to whose rows a backfill gives new IDs, from its commit on.
+	renumbered []string
 }
 
 // Progress describes how far the current replay has got.

@@ -170,6 +170,21 @@ func (s *Set) CommitState(e Entry, c Job, p *engine.Plan, branch *engine.Engine,
 	}
 }
 
+// NoteRenumbered records the result of ddl.Plan.Renumbered for a backfill that has just been committed.
+func (s *Set) NoteRenumbered(id uint64, tables []string) {
+	if j := s.find(id); j != nil {
+		j.renumbered = tables
+	}
+}
+
+// Renumbered returns what NoteRenumbered has recorded for a job.
+func (s *Set) Renumbered(id uint64) []string {
+	if j := s.find(id); j != nil {
+		return j.renumbered
+	}
+	return nil
+}
+
 // CommitRows commits a RowsOnly pass. branch has the windows to graft, and is nil if there are none.
 func (s *Set) CommitRows(e Entry, c Job, branch *engine.Engine) {
 	c.RowsOnly = true

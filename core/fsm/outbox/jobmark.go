@@ -22,6 +22,8 @@ type JobMark struct {
 	Durable bool
 	// BackfillID is the ID of their job if that is a backfill, and otherwise 0.
 	BackfillID uint64
+	// Renumbered lists the tables whose rows get sinks.Batch.Renumbered.
+	Renumbered []string
 }
 
 // MarkJob sets the mark for the next Append.
@@ -32,10 +34,12 @@ func (o *Outbox) MarkJob(mark JobMark) {
 }
 
 // recordKind returns the kind of record for the change with this ordinal in the entry.
-func (m JobMark) recordKind(change int) byte {
+func (m JobMark) recordKind(change int, table string) byte {
 	switch {
 	case change >= m.Changes || !m.Durable:
 		return recordRows
+	case slices.Contains(m.Renumbered, table):
+		return recordRenumberedRows
 	case m.Backfill:
 		return recordBackfillRows
 	}

@@ -15,17 +15,18 @@ import (
 const (
 	recordRows = iota + 1
 	recordAlerts
-	recordJobRows      // rows of a job, from feature level 7
-	recordBackfillRows // job rows of an import or a backfill
-	recordEarlierRows  // job rows of a backfill that came with cassandra_table; see Route
-	recordForgetRows   // job rows of a forget, for a table with an endpoint; from feature level 9
-	recordEditedRows   // rows that an edit has recomputed, for such a table; see sinks.Batch.Recomputed
-	recordPurgedRows   // rows that a forget has recomputed, for such a table
+	recordJobRows        // rows of a job, from feature level 7
+	recordBackfillRows   // job rows of an import or a backfill
+	recordEarlierRows    // job rows of a backfill that came with cassandra_table; see Route
+	recordForgetRows     // job rows of a forget, for a table with an endpoint; from feature level 9
+	recordEditedRows     // rows that an edit has recomputed, for such a table; see sinks.Batch.Recomputed
+	recordPurgedRows     // rows that a forget has recomputed, for such a table
+	recordRenumberedRows // backfill rows with sinks.Batch.Renumbered; from feature level 10
 )
 
 func isJobRecord(kind byte) bool {
 	switch kind {
-	case recordJobRows, recordBackfillRows, recordEarlierRows, recordForgetRows:
+	case recordJobRows, recordBackfillRows, recordEarlierRows, recordForgetRows, recordRenumberedRows:
 		return true
 	}
 	return false
@@ -108,12 +109,14 @@ func decodeRecord(payload []byte, defs []sinks.Table) (sinks.Batch, error) {
 	kind := r.Byte()
 	b := sinks.Batch{Time: r.Varint()}
 	switch kind {
-	case recordRows, recordJobRows, recordBackfillRows, recordEarlierRows, recordForgetRows, recordEditedRows, recordPurgedRows:
+	case recordRows, recordJobRows, recordBackfillRows, recordEarlierRows, recordForgetRows, recordEditedRows,
+		recordPurgedRows, recordRenumberedRows:
 		b.OfJob = isJobRecord(kind)
 		b.Recomputed = kind == recordEditedRows || kind == recordPurgedRows
 		b.Forget = kind == recordForgetRows || kind == recordPurgedRows
 		b.Earlier = kind == recordEarlierRows
-		b.Backfill = kind == recordBackfillRows || b.Earlier
+		b.Renumbered = kind == recordRenumberedRows
+		b.Backfill = kind == recordBackfillRows || b.Earlier || b.Renumbered
 
 		def := r.Uvarint()
 		if def >= uint64(len(defs)) {

@@ -175,7 +175,7 @@ func (o *Outbox) AskForEarlier(spans []Span) {
 func (o *Outbox) routeRecord(index uint64, job JobMark, change int, c *engine.Changes) byte {
 	r := o.route(c.Table)
 	if r == nil {
-		return job.recordKind(change)
+		return job.recordKind(change, c.Table)
 	}
 
 	now := r.legs[len(r.legs)-1]
@@ -188,7 +188,7 @@ func (o *Outbox) routeRecord(index uint64, job JobMark, change int, c *engine.Ch
 	if slices.Contains(c.Expired, true) {
 		r.expired = index
 	}
-	return job.recordKind(change)
+	return job.recordKind(change, c.Table)
 }
 
 // note updates r.backfill for a record of the table, which has either earlier rows or other rows. It copies the slice

@@ -16,11 +16,11 @@ import (
 	"signalbox/sinks"
 )
 
-// Tables reports the tables that are outdated, or whose options do not suit the sinks.
+// Tables reports the tables whose totals are stale, or whose options do not suit the sinks.
 func Tables(tables []engine.TableInfo, configured sinkset.Set) []condition.Condition {
-	return slices.Concat(staleTotalConditions(tables), calendarConditions(tables), rowIDConditions(tables),
-		selectionConditions(tables, configured.All), retentionConditions(tables, configured.All),
-		compressionConditions(tables, configured.Store.Queries), unwrittenDestinations(tables, configured))
+	return slices.Concat(staleTotalConditions(tables), selectionConditions(tables, configured.All),
+		retentionConditions(tables, configured.All), compressionConditions(tables, configured.Store.Queries),
+		unwrittenDestinations(tables, configured))
 }
 
 // retentionConditions reports the tables whose rows do not expire until a retention is declared, because the release
@@ -57,29 +57,6 @@ func compressionConditions(tables []engine.TableInfo, store *sinkset.Sink) (list
 				"%s is large and uncompressed in results.db. "+
 					"Add OPTIONS (compress_after '1 hour') to save most of its space and query time, "+
 					"or compress_after 'never' if other programs read it from that file.", t.Name))
-		}
-	}
-	return list
-}
-
-// calendarConditions reports the tables of 0.3.0 and earlier that close their calendar groups too early.
-func calendarConditions(tables []engine.TableInfo) (list []condition.Condition) {
-	for i := range tables {
-		if t := &tables[i]; t.ClosesEarly {
-			list = append(list, condition.New(condition.TableOutdated, "table "+t.Name,
-				"%s must be recreated: its calendar fields have a gap, as in year, "+
-					"month and hour, so it closes groups too early and counts later readings as late. "+
-					"Drop it, and apply its file again.", t.Name))
-		}
-	}
-	return list
-}
-
-// rowIDConditions reports the tables of 0.8.0 and earlier that can lose rows until they are recomputed.
-func rowIDConditions(tables []engine.TableInfo) (list []condition.Condition) {
-	for i := range tables {
-		if t := &tables[i]; t.Advice != "" {
-			list = append(list, condition.New(condition.TableOutdated, "table "+t.Name, "%s: %s", t.Name, t.Advice))
 		}
 	}
 	return list
