@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zeebo/xxh3"
+
 	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/alert"
@@ -475,4 +477,21 @@ func TestAKnownKeyKeepsTheErrorOfItsClock(t *testing.T) {
 		g.expect(g.after(5, carries("a", 1)), "")
 	}
 	g.expect(g.after(30), "a no-data")
+}
+
+// Snapshots do not store the query of a rule, so its output must not depend on the rows that it has seen before.
+func TestARestoredRuleJudgesARevisionThatJoinsNothingAlike(t *testing.T) {
+	const rule = "from: totals t JOIN limits l ON t.bus = l.bus AND t.passengers < 10 * l.top, by: [t.bus], expr: passengers > top"
+	transitions := func(restores bool) string {
+		g := newJoinRig(t, engine.Level, rule, limitRow{"a", "x", 5})
+		g.expect(g.after(1, carries("a", 9)), "a firing")
+		if restores {
+			g.e = throughSnapshot(t, g.e, engine.DefaultOptions())
+		}
+		list := g.after(1, carries("a", 90))
+		return fmt.Sprintf("%+v, %x", list, xxh3.Hash(goldenBytes(t, g.e)))
+	}
+	if running, restored := transitions(false), transitions(true); running != restored {
+		t.Errorf("a running node has %s\na restored node has %s", running, restored)
+	}
 }
