@@ -145,3 +145,21 @@ func TestATotalThatCountedASessionTwiceIsReported(t *testing.T) {
 		}
 	}
 }
+
+// A query over revised rows keeps a saved state of its operators, which may be from before the last rise.
+func TestAJoinOfRevisedRowsSurvivesEveryRise(t *testing.T) {
+	const marked = "STREAM trips WATERMARK start DELAY OF INTERVAL 1 SECOND"
+	f := newTripFleet(t, 1)
+	if err := f.Execute("CREATE STREAMING TABLE pairs AS SELECT x.start, x.n + y.n AS n FROM " + marked + " AS x JOIN " +
+		marked + " AS y ON x.bus = y.bus AND x.start = y.start"); err != nil {
+		t.Fatal(err)
+	}
+
+	for level := feature.RevisedReaders.Level(); level <= engine.Level; level++ {
+		f.Raise(level)
+		f.trip(func() {})
+	}
+	if b, err := f.Query("SELECT count(*) > 0 AND min(n) = 84 FROM pairs"); err != nil || b.Cols[0].I64[0] != 1 {
+		t.Errorf("pairs lacks a revision (%v)", err)
+	}
+}

@@ -17,7 +17,8 @@ func (p *Pipeline) saveOrLoad(f *fields) {
 	f.Pass(&p.watermark, &p.ttlTime, &p.index, &p.tick, &p.ended)
 	f.Pass(&c.RowsIn, &c.RowsOut, &c.Late, &c.LatePartly, &c.Failed, &c.StateLimited,
 		&c.ClosedEvict, &c.Expired, &c.Finals, &c.WindowsEvict, &c.Revised)
-	if p.corrects(feature.Retractions) {
+	alwaysHadFanOut := feature.At(p.opt.Level).Has(feature.Retractions)
+	if alwaysHadFanOut {
 		f.Pass(&p.maxFanOut)
 	}
 	if !p.markFields(f) {
@@ -40,9 +41,16 @@ func (p *Pipeline) saveOrLoad(f *fields) {
 	if p.storesQueues() {
 		kinds += queuesSuffix
 	}
+	if !alwaysHadFanOut && p.corrects(feature.Retractions) {
+		kinds += fanOutSuffix
+	}
 	f.Pass(&kinds)
 
 	// A load has just replaced kinds by the stored string, so these suffixes decide which parts follow.
+	kinds, hasFanOut := strings.CutSuffix(kinds, fanOutSuffix)
+	if hasFanOut {
+		f.Pass(&p.maxFanOut)
+	}
 	kinds, f.queues = strings.CutSuffix(kinds, queuesSuffix)
 	kinds, hasExpansions := strings.CutSuffix(kinds, expansionsSuffix)
 	p.expansionFields(f, hasExpansions)
@@ -94,6 +102,10 @@ func (p *Pipeline) markFields(f *fields) bool {
 // level3Suffix marks a saved state that has the fields of per-device watermarks. The state itself must say so, because
 // it may be read at a higher feature level than it was written.
 const level3Suffix = "+devices"
+
+// fanOutSuffix marks a saved state that has maxFanOut although its query was declared before feature.Retractions. The
+// level does not tell, because a rerunner keeps a saved state across a rise.
+const fanOutSuffix = "+fanout"
 
 // noLock is the lock of a read view that is written before the pipeline continues.
 type noLock struct{}
