@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"signalbox/engine"
@@ -142,6 +143,23 @@ func TestATotalThatCountedASessionTwiceIsReported(t *testing.T) {
 		f.restart()
 		if n := f.table("totals").IgnoredRevisions(); n != 1 {
 			t.Errorf("upgrade in the tunnel: %v: %d ignored revisions, want 1", upgradeInTunnel, n)
+		}
+	}
+}
+
+func TestAnUpgradedTableKeepsItsLayoutThroughAnEdit(t *testing.T) {
+	for name, change := range map[string]ddl.Change{
+		"edit":    {SQL: []ddl.File{{Text: strings.Replace(tripsSQL, "trips AS", "trips OPTIONS (retention '1 year') AS", 1)}}},
+		"refresh": {Anew: []string{"trips"}},
+	} {
+		f := newTripFleet(t, 2)
+		f.Raise(engine.Level)
+		p, err := f.Plan(change)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !f.table("trips").WasAppendOnly || !p.Next.Find("trips").WasAppendOnly {
+			t.Errorf("the %s changes the layout of trips in the sinks", name)
 		}
 	}
 }

@@ -482,8 +482,9 @@ func isBroken(err error) bool {
 	return ok && x.Condition == errBroken.Condition
 }
 
-// analyse plans the query of a streaming table. An existing table stays at the feature level of its running plan if it
-// can keep its state that way, and is not upgraded. Otherwise the query is planned at the current level.
+// analyse plans the query of a streaming table. An existing table keeps the feature level of its running plan and its
+// layout in sinks if it can keep its state that way, and is not upgraded. Otherwise the query is planned at the current
+// level.
 func (p *planner) analyse(old *Relation, st sql.Statement) (*Relation, []error) {
 	settings := &Relation{Now: p.Now, Planned: *p.Level, Options: plan.Options{AllowedLateness: undecided}}
 	if old != nil {
@@ -498,7 +499,7 @@ func (p *planner) analyse(old *Relation, st sql.Statement) (*Relation, []error) 
 		}
 	}
 
-	if old != nil && old.Planned != *p.Level {
+	if old != nil && (old.Planned != *p.Level || old.WasAppendOnly) {
 		settings.Planned = old.Planned
 		settings.WasAppendOnly = old.WasAppendOnly
 		r, errs := p.declareExpanded(st, settings)
