@@ -120,6 +120,13 @@ func (c *Catalog) harmOfUpgrade(first, p *engine.Plan, b *backfill, table string
 		return whyStillOutdated(b)
 	}
 
+	// A replay would run a query that has exceeded its budget, or has even ended the process.
+	for _, name := range first.Inputs(b.Tables) {
+		if first.Next.Find(name).Suspended != "" {
+			return name + " is suspended"
+		}
+	}
+
 	for i := range b.Actions {
 		a := &b.Actions[i]
 		was := first.Traits(a.Name())

@@ -198,3 +198,20 @@ func TestAnUpgradeThatLosesStateNeedsAPerson(t *testing.T) {
 		t.Errorf("by hand: %+v, %v, %v", step, err, s.UpgradeConditions())
 	}
 }
+
+func TestAnUpgradeDoesNotRunASuspendedReader(t *testing.T) {
+	const reader = "CREATE STREAMING TABLE costly AS SELECT time, bus, " +
+		"aggregate(sequence(1, 1000), 0L, (a, i) -> a + i * p) AS n FROM STREAM x"
+	s := newEmptySite(t, feature.DistinctRowIDs.Level()-1, 1, func(o *engine.Options) { o.MaxCost = 100_000 })
+	s.begin()
+	s.edit("CREATE STREAMING TABLE x AS "+explodedReadings+";"+reader, "")
+	s.run(60)
+	s.level = engine.Level
+	s.add(fsm.RaiseItem(s.level))
+
+	isSuspended := func(table engine.TableInfo) bool { return table.Name == "costly" && table.Suspended != "" }
+	if !slices.ContainsFunc(s.State.Tables(), isSuspended) {
+		t.Fatal("the reader is not suspended")
+	}
+	s.upgradeAll()
+}
