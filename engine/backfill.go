@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"slices"
 
 	"signalbox/engine/column"
@@ -106,6 +107,8 @@ func (p *Plan) BackfillOver(table string, together []string, horizon Horizon, st
 		switch old := analysis.of(p.was, was); {
 		case old.Partial || rows.Partial:
 			b.Loss = "its state from earlier readings"
+		case analysis.hasPartialSource(p.next):
+			b.Loss = "what a table that it reads has taken from earlier readings"
 		case was.pipe.OpenBefore(max(old.Start, rows.Start)):
 			b.Loss = "the open windows that began earlier"
 		case old.Start > rows.Start:
@@ -198,6 +201,20 @@ func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
 		rows.Replace()
 	}
 	return rows
+}
+
+// hasPartialSource reports whether a table with stored rows depends on readings from before history even in its later
+// rows, as through a lookup of settings. Those rows are replayed instead of read, so they come out wrong.
+func (a *coverageAnalysis) hasPartialSource(c *catalog) bool {
+	return slices.ContainsFunc(c.list, func(r *relation) bool {
+		if _, isSource := a.stored[r.Name]; !isSource {
+			return false
+		}
+		replayed := *a
+		replayed.stored = maps.Clone(a.stored)
+		delete(replayed.stored, r.Name)
+		return replayed.of(c, r).Partial
+	})
 }
 
 // isSeed reports whether the recomputed readers of this table take its current rows instead of the rows that history

@@ -215,3 +215,22 @@ func TestAnUpgradeDoesNotRunASuspendedReader(t *testing.T) {
 	}
 	s.upgradeAll()
 }
+
+// The settings are older than history, so a replay of t0 would find none.
+func TestAnUpgradeKeepsTheRowsOfAnInputWithALookup(t *testing.T) {
+	p := pipelineOf(t, 1, engine.Level,
+		"SELECT x.time, x.k, x.v + y.w AS v FROM STREAM b AS x JOIN settings AS y ON x.k = y.k",
+		"SELECT time, k, v FROM STREAM t0 UNION ALL SELECT time, k, v FROM STREAM t0")
+	p.level = feature.DistinctRowIDs.Level() - 1
+	x := newTrial(t, p)
+	x.declare(x.tables...)
+	x.feed(4, pipelineAgents)
+	x.expireHistory()
+	x.feed(12, pipelineAgents)
+
+	want := x.rows("t1")
+	x.site.level = engine.Level
+	x.add(fsm.RaiseItem(engine.Level))
+	x.upgradeAll()
+	sameRows(t, "after the upgrade", x.rows("t1"), want)
+}
