@@ -132,7 +132,7 @@ func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *en
 	}
 
 	change.Base, change.Anew = first.Version, append(first.Readers(names), names...)
-	change.Upgrade = c.outdated(first, change.Anew)
+	change.Upgrade = append(c.outdated(first, change.Anew), c.redeclaredAfterCutOver(first, change.Anew)...)
 	if b, err = c.planJob(ctx, change, from); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
+	"signalbox/engine/sql"
 	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
@@ -161,13 +162,25 @@ func (c *Catalog) outdated(p *engine.Plan, tables []string) []string {
 	return slices.DeleteFunc(slices.Clone(tables), func(name string) bool { return !p.Next.Find(name).IsOutdated(c.Level()) })
 }
 
+// redeclaredAfterCutOver returns those of some tables that a plan creates or edits, and whose only flaw is that older
+// rows keep their former IDs. A backfill would lose rows with those.
+func (c *Catalog) redeclaredAfterCutOver(p *engine.Plan, tables []string) []string {
+	return slices.DeleteFunc(slices.Clone(tables), func(name string) bool {
+		was, is := p.Was.Find(name), p.Next.Find(name)
+		return is.IDsFrom == 0 || is.IsOutdated(c.Level()) || (was != nil && sql.Same(was.Text, is.Text))
+	})
+}
+
 // doubledByNewIDs checks whether stored rows with outdated IDs would remain beside their successors with new IDs. If
 // so, it returns the reason and what the user can do instead, and otherwise "". first is the plan without the backfill.
 func (b *backfill) doubledByNewIDs(first *engine.Plan) string {
+	undoesCutOver := func(name string) bool { return first.Next.Find(name).IDsFrom != b.Catalog.Next.Find(name).IDsFrom }
 	for _, a := range b.Actions {
 		t := first.Next.Find(a.Name())
-		hasRows := a.Existed || t.HasOutdatedIDs() // a new table has outdated IDs only if it inherits them from a dropped one
-		if !hasRows || !t.StoresOutdatedIDs() {
+		// A new table has former IDs only if it inherits them from a dropped one.
+		hasRows := a.Existed || t.HasOutdatedIDs() || t.IDsFrom != 0
+		getsNewIDs := t.StoresOutdatedIDs() || slices.ContainsFunc(first.Inputs([]string{t.Name}), undoesCutOver)
+		if !hasRows || !getsNewIDs {
 			continue
 		}
 

@@ -98,7 +98,8 @@ type Relation struct {
 	// IDLevel is the feature level whose rules give its rows their IDs, see chooseIDLevel.
 	IDLevel int
 	// IDsFrom is 0 unless the table was cut over to new IDs. It then lies after all event times that the table had
-	// reached, and earlier rows keep their former IDs for good, so that no revision or job duplicates one.
+	// reached, and earlier rows keep their former IDs, so that no revision or job duplicates one. Only the backfill of
+	// an edit or of a new declaration ends that.
 	IDsFrom int64
 	// CountedJoins says which of its joins count as expansions. It keeps the IDs when a joined table gains or loses a key.
 	CountedJoins []bool

@@ -7,6 +7,7 @@ import (
 
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/engine/sql"
 	"signalbox/internal/feature"
 )
 
@@ -98,6 +99,8 @@ func (p *planner) chooseIDLevel(old, r *Relation) {
 		r.IDLevel = oldIDLevel
 	case p.upgrades(r.Name) && (old == nil || old.HasOutdatedIDs()):
 		r.IDLevel = *p.Level
+	case p.upgrades(r.Name) && old.IDsFrom != 0 && !p.cutsOver(r.Name) && !sql.Same(old.Text, r.Text):
+		r.IDsFrom = 0 // the backfill of an edit replaces the rows from before the cut-over
 	case old == nil:
 		r.IDLevel = cmp.Or(former.IDLevel, *p.Level)
 		r.IDsFrom = former.IDsFrom

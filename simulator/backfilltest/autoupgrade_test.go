@@ -234,3 +234,28 @@ func TestAnUpgradeKeepsTheRowsOfAnInputWithALookup(t *testing.T) {
 	x.upgradeAll()
 	sameRows(t, "after the upgrade", x.rows("t1"), want)
 }
+
+func TestABackfillCorrectsTheRowsBeforeACutOver(t *testing.T) {
+	t.Parallel()
+	for _, query := range []string{explodedReadings, unionOfWindows} {
+		for name, redeclare := range map[string]func(*site){
+			"drop": func(s *site) {
+				s.edit("DROP STREAMING TABLE x", "")
+				s.edit("CREATE STREAMING TABLE x AS "+query, "")
+			},
+			"edit": func(s *site) {
+				s.edit("CREATE STREAMING TABLE x AS SELECT * FROM ("+query+") WHERE bus <> 'b2'", siteTime(-100))
+			},
+		} {
+			s, want := siteBeforeUpgrade(t, "", query, "", 390), newSiteWith(t, "", query, "")
+			history := s.Catalog.History
+			s.Catalog.History = nil
+			s.upgradeAll()
+			s.Catalog.History = history
+
+			redeclare(s.run(30))
+			redeclare(want.run(30))
+			sameRows(t, "after the "+name, s.run(60).storedRowsOf("x"), want.run(60).storedRowsOf("x"))
+		}
+	}
+}
