@@ -127,7 +127,8 @@ func (p *Plan) BackfillOver(table string, together []string, horizon Horizon, st
 	}
 	b.Since = rows.Start - 1
 	if !b.beginAt(&rows, is, now) {
-		b.Overlay = !rows.Current
+		// Rows that only join a complete current state, such as totals of a static table, are still a record of the past.
+		b.Overlay = !rows.Current || !rows.Partial
 	}
 
 	if p.movesRows(is) {

@@ -259,3 +259,13 @@ func TestABackfillCorrectsTheRowsBeforeACutOver(t *testing.T) {
 		}
 	}
 }
+
+// The totals of the static table are a current state, but the rows that join them are a record of the past.
+func TestAnUpgradeKeepsOlderRowsWithoutATimeThatJoinTotals(t *testing.T) {
+	query := explodedTwice("bus", "(SELECT b.bus, passengers + most AS p FROM STREAM bus b "+
+		"CROSS JOIN (SELECT max(seats) AS most FROM seats))")
+	s := siteBeforeUpgrade(t, "", query, "", 100)
+	want := s.storedRowsOf("x")
+	s.upgradeAll()
+	sameRows(t, "after the upgrade", s.storedRowsOf("x"), want)
+}
