@@ -321,7 +321,7 @@ var infoByCode = map[Code]Info{
 		Meaning: "No poll of a static table's source has succeeded yet.",
 		Remedy:  "Wait for the first poll. If it fails, `source_failing` has the cause."},
 	TableOutdated: {Class: Advice,
-		Meaning: "A table of an earlier release has not got its corrections yet.",
+		Meaning: "A table lacks corrections of its plan or its row IDs.",
 		Remedy: "Wait for the leader to upgrade it. If the message says that this would lose something, " +
 			"`signalbox apply --upgrade` shows the loss and asks for your consent."},
 	TableUncompressed: {Class: Advice,

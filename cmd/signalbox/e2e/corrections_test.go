@@ -89,7 +89,7 @@ func TestAnUpgradedSiteEqualsANewOne(t *testing.T) {
 	}
 	for _, c := range []*cluster{upgraded, fresh} {
 		eventually(t, "a firing alert, and no outdated table", func(ctx context.Context) error {
-			state := mustRun(t, "signalbox", "query", "--core", c.urls(), "SELECT state FROM alerts WHERE alertname = 'Full'")
+			state := mustRun(t, "signalbox", "query", "--core", c.urls(), "SELECT state FROM alerts WHERE rule = 'Full'")
 			status, _, _ := run(t, "signalbox", "status", "--core", c.urls())
 			if !strings.Contains(state, "firing") || strings.Contains(status, "earlier release") {
 				return fmt.Errorf("%s\n%s", state, status)
