@@ -151,7 +151,8 @@ func (m *Machine) Restore(r io.Reader) error {
 	if st.hadLogin() {
 		m.hadLogin.Store(true)
 	}
-	m.passes.Store(&st.passes)
+	passes := st.passes // not the field itself, which Apply assigns while others read
+	m.passes.Store(&passes)
 	m.level.Store(int64(st.level))
 	clear(m.recent[:])
 	return old.outbox.Close()
