@@ -413,7 +413,7 @@ func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup, fau
 	cancel()
 	wg.Wait()
 	closeStore := p.store.Stop
-	if fault != nil {
+	if fault != nil || p.machine.Diverged() != "" {
 		closeStore = p.store.Close // the state may be wrong, so it must not replace the log
 	}
 	if err := closeStore(); err != nil {
