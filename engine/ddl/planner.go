@@ -534,7 +534,7 @@ func (p *planner) buildStreamingTable(old *Relation, st sql.Statement) (*Relatio
 			s.Reason = "only its calls of functions change"
 		}
 		if s.Effect == Unchanged && !p.affectsTable(old) && !p.forcesReplanning(r.Name) {
-			s.Warning = cmp.Or(old.Suspended, old.Advice(*p.Level))
+			s.Warning = old.Suspended
 			p.plan.Steps = append(p.plan.Steps, s)
 			return old, nil
 		}

@@ -69,7 +69,7 @@ func (p *planner) warnOfProperties(r *Relation, s *Step) {
 	if !p.features().Has(feature.ColumnBounds) {
 		return
 	}
-	for _, text := range append(r.gapWarnings(), r.nullTimeWarning(), r.shapeWarning(), r.Advice(*p.Level)) {
+	for _, text := range append(r.gapWarnings(), r.nullTimeWarning(), r.shapeWarning()) {
 		if text != "" {
 			s.warn(text)
 		}

@@ -83,8 +83,8 @@ func TestOnlyABackfillGivesATableNewIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.run(10).hasRowsPerReading("before the "+name, 1)
-		if warning := stepOf(s.edit(sql, ""), "x").Warning; !strings.Contains(warning, "--upgrade x") || warning != s.advice() {
-			t.Errorf("the plan says %q, and the status %q", warning, s.advice())
+		if s.edit(sql, ""); !strings.Contains(s.advice(), "--upgrade x") {
+			t.Errorf("the status says %q", s.advice())
 		}
 
 		if err := correct(s); err != nil {
