@@ -137,6 +137,7 @@ type Batch struct {
 	// The next fields are set only for a table with an endpoint. The table's other sinks ignore them.
 	Recomputed bool // an edit or a forget has changed these current values at once, without a job
 	Forget     bool // the cause of OfJob or Recomputed is a forget
+	Correction bool // the endpoint gets the rows although they have OfJob or Recomputed; from feature level 10 on
 
 	// The next fields are set only for a table with cassandra_table. The caller keeps such rows away from that
 	// destination.
@@ -153,6 +154,14 @@ type Batch struct {
 	BackupTime int64
 	// Early is set if the batch overtakes older output; see Reorderable.
 	Early bool
+}
+
+// GoesToEndpoint reports whether the table's endpoint gets a row of the batch. Of the output of jobs and recomputations,
+// it gets the corrections, and the retractions of a forget.
+func (b *Batch) GoesToEndpoint(row int) bool {
+	isLive := !b.OfJob && !b.Recomputed
+	isForgotten := b.Forget && b.Deleted != nil && b.Deleted[row]
+	return isLive || b.Correction || isForgotten
 }
 
 // ErrPermanent marks a batch that the sink will never accept. The caller isolates the offending row and counts it.

@@ -53,8 +53,14 @@ func planEndpoint(p *engine.Plan, step *ddl.Step, t *sinks.Table) {
 		return
 	}
 
-	step.Storage = append(step.Storage, fmt.Sprintf("%s: it gets the rows of live readings only. Existing rows, and those "+
-		"of a backfill, import, refresh or repair, need signalbox sinks sync %[1]s --table %s", name, t.Name))
+	unsent := "Existing rows, and those of a backfill, import, refresh or repair,"
+	if t.Destinations.SendsPoints() {
+		unsent = "Existing rows"
+	} else if t.Destinations.SendsJSON() {
+		unsent = "Existing rows, and those that a backfill, import or refresh adds,"
+	}
+	step.Storage = append(step.Storage, fmt.Sprintf("%s: it gets new rows from now on. %s need signalbox sinks sync %[1]s --table %[3]s",
+		name, unsent, t.Name))
 	if t.Point.Time != "" {
 		step.Storage = append(step.Storage, fmt.Sprintf("%s: the timestamp of its points is %s; their tags: %s",
 			name, t.Point.Time, cmp.Or(strings.Join(t.Point.Tags, ", "), "none")))

@@ -11,14 +11,13 @@ import (
 	"signalbox/core/fsm/outbox"
 	"signalbox/internal/routine"
 	"signalbox/sinks"
-	"signalbox/sinks/row"
 )
 
 // This file decides when to write to an HTTP endpoint, and how many rows. It uses these terms:
 //
 //   - A write is one call of Sink.Write, which may make many HTTP requests. The cursor advances only between writes.
-//   - A job recomputes rows from history, as for a backfill or a forget. An endpoint is not sent those rows, except for
-//     the deletions of a forget.
+//   - A job recomputes rows from history, as for a backfill or a forget. An endpoint is sent only some of those
+//     rows; see sinks.Batch.GoesToEndpoint.
 //   - A command is a payload that must never follow a newer one to the same URL, such as ON or OFF for a device.
 //   - A sync is a run of `signalbox sinks sync`, which sends stored rows. They are read from results.db a page at a
 //     time, and each page takes one or more writes. See resend.go.
@@ -52,22 +51,19 @@ func (e *endpointDriver) beginTerm() {
 
 // sends reports whether a batch can cause requests to the endpoint.
 func (e *endpointDriver) sends(b *sinks.Batch) bool {
-	return e.sink.TakesTable(&b.Table) && (isLive(b) || b.Forget) && !e.w.alreadyWritten(*b)
+	isLive := !b.OfJob && !b.Recomputed
+	return e.sink.TakesTable(&b.Table) && (isLive || b.Correction || b.Forget) && !e.w.alreadyWritten(*b)
 }
 
-// isLive reports whether a batch comes from new readings, and not from a job or a recomputation.
-func isLive(b *sinks.Batch) bool { return !b.OfJob && !b.Recomputed }
-
-// leftOut counts the rows that an endpoint is given but does not send: those of jobs and recomputations, except for the
-// deletions of a forget.
+// leftOut counts the rows that an endpoint is given but does not send.
 func (e *endpointDriver) leftOut(batches []sinks.Batch) (rows uint64) {
+	if e.sink.Endpoint == nil {
+		return 0
+	}
+
 	for i := range batches {
-		b := &batches[i]
-		if e.sink.Endpoint == nil || isLive(b) {
-			continue
-		}
-		for j := range b.IDs {
-			if !b.Forget || !row.Deleted(b, j) {
+		for j := range batches[i].IDs {
+			if !batches[i].GoesToEndpoint(j) {
 				rows++
 			}
 		}

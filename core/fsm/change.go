@@ -200,6 +200,7 @@ func (m *Machine) activate(c *Change) error {
 	case branch == nil:
 	case len(c.Job.Tables) > 0:
 		m.noteCauseForEndpoints(j.ID)
+		s.markCorrectedCommit(j)
 		m.forgetting = m.forgetting && !j.DeletesRemainingRows() // an endpoint would not get the deleted rows back
 		s.jobs.CommitState(s.entry(), *j, p, branch.Engine, branch.older.All(), branch.atMark)
 		if s.features().Has(feature.TableUpgrades) {

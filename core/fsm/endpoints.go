@@ -5,6 +5,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
+	"signalbox/internal/feature"
 )
 
 // A table over the current rows of other tables needs no job: the engine recomputes it in the entry of an edit or a
@@ -58,6 +59,39 @@ func (s *state) markRefilled(p *engine.Plan, refilled []string) {
 func (m *Machine) noteCauseForEndpoints(id uint64) {
 	m.forgetting = m.st.causedBy(id, job.Forget)
 	m.repairing = m.st.causedBy(id, job.Repair)
+}
+
+// enableCorrections must follow each change of the feature level, and a restore.
+func (s *state) enableCorrections() {
+	if s.features().Has(feature.EndpointCorrections) {
+		s.outbox.EnableCorrections()
+	}
+}
+
+// markCorrectedStep marks the rows of a step for the endpoints that take JSON. They get all that a repair or a forget
+// changes. The owner of an import or a refresh selects their rows.
+func (s *state) markCorrectedStep(step *job.Step) {
+	if step.Op != job.OpRevisions && !s.causedBy(step.ID, job.Repair, job.Forget) {
+		return
+	}
+	for _, j := range s.jobs.List() {
+		if j.ID == step.ID {
+			s.outbox.MarkCorrected(j.Names()...)
+		}
+	}
+}
+
+// markCorrectedCommit marks the deletions with which a pass is committed for the endpoints that take JSON. It leaves
+// out those whose rows an endpoint would not get back, or would get twice.
+func (s *state) markCorrectedCommit(j *job.Job) {
+	if s.causedBy(j.ID, job.Backfill) || (!j.RowsOnly && j.DeletesRemainingRows()) {
+		return
+	}
+	for _, t := range j.Tables {
+		if t.Retimed == nil || s.causedBy(j.ID, job.Repair, job.Forget) {
+			s.outbox.MarkCorrected(t.Table)
+		}
+	}
 }
 
 // markForgotten marks the tables that the purge of a device from a stream may recompute. It must be called before the

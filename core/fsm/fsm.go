@@ -564,6 +564,7 @@ func (m *Machine) raise(level int) {
 	if feature.At(level).Has(feature.SinkGaps) {
 		s.outbox.TrackGaps(s.time)
 	}
+	s.enableCorrections()
 	s.decompressDropped()
 	m.level.Store(int64(level))
 

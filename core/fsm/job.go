@@ -83,6 +83,7 @@ func (m *Machine) jobStep(d []byte) error {
 	m.replacing = m.st.causedBy(step.ID, job.Import, job.Refresh)
 	m.backfilling = m.st.causedBy(step.ID, job.Import, job.Backfill)
 	m.noteCauseForEndpoints(step.ID)
+	m.st.markCorrectedStep(&step)
 	if m.st.causedBy(step.ID, job.Backfill) {
 		m.backfillID = step.ID
 		m.renumbered = m.st.jobs.Renumbered(step.ID)

@@ -57,6 +57,7 @@ func (m *Machine) refresh(d []byte) error {
 	}
 	if len(j.Tables) > 0 {
 		m.noteCauseForEndpoints(j.ID)
+		s.markCorrectedCommit(j)
 		s.jobs.CommitRows(s.entry(), *j, branch.Engine)
 	}
 	return nil

@@ -197,6 +197,7 @@ func (m *Machine) readState(r io.Reader) (*state, error) {
 
 	e.SetExternalURL(st.page)
 	st.attach(e)
+	st.enableCorrections()
 	m.useLimits(st)
 	return st, nil
 }

@@ -210,6 +210,9 @@ func (p *pacer) canSkip(ob *outbox.Outbox, name string, dead bool) bool {
 	if sink == nil { // only other nodes have it
 		return dead && rows < jobShare
 	}
+	if slices.ContainsFunc(p.tables, func(table string) bool { return ob.GetsAllJobRows(name, table) }) {
+		return dead // if the outbox then overflows, the endpoint gets a gap
+	}
 	if tables, all := sink.Selection(); !all && len(tables) == 0 {
 		return true // it takes only alerts, which are never dropped
 	}

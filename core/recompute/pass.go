@@ -136,6 +136,8 @@ type computed struct {
 	rows job.Pieces
 
 	compared comparisons
+	// former has, by table, the rows that were in memory before the commit; see task.formerRows.
+	former map[string]engine.Changes
 }
 
 // runPass computes the state of a pass if it has any, commits the pass, and writes its rows.
@@ -154,6 +156,7 @@ func (t *task) runPass(ctx context.Context, planned *Planned, p *pass) (err erro
 	}
 
 	for try := 1; ; try++ {
+		c.former = t.formerRows(planned.catalog, &p.Pass)
 		again, err := t.commit(ctx, planned.catalog, p, c)
 		if err == nil {
 			break

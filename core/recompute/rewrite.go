@@ -51,10 +51,15 @@ func (t *task) isTooFarAhead() bool {
 
 // send passes rows through the log to the sinks.
 func (t *task) send(ctx context.Context, rows engine.Changes) error {
+	return t.sendAs(ctx, job.OpRows, rows)
+}
+
+// sendAs is like send, with steps of the given kind.
+func (t *task) sendAs(ctx context.Context, op job.Op, rows engine.Changes) error {
 	t.pacer.unstored = t.pacer.unstored || t.beyondRetention(rows)
 	limit := min(fsm.MaxChunkBytes, int(aheadShare*float64(t.State.Outbox().MaxBytes())/2))
 	for _, piece := range job.Split(rows, limit) {
-		step := t.step(job.OpRows)
+		step := t.step(op)
 		step.Piece = piece
 		if err := t.submitPaced(ctx, step); err != nil {
 			return err
@@ -193,6 +198,9 @@ func (t *task) rewrite(ctx context.Context, j *job.Job, c *computed) error {
 	for _, x := range j.Tables {
 		if writers[x.Table], err = t.newTableWriter(j, x, catalog); err != nil {
 			return err
+		}
+		if c != nil {
+			writers[x.Table].former = c.former[x.Table]
 		}
 	}
 

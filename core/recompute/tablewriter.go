@@ -36,6 +36,10 @@ type tableWriter struct {
 	groups engine.Groups
 	// compares is set while the rows that results.db already has are left out.
 	compares bool
+	// selectsRevisions is set if the writer selects the rows for the table's endpoint; see revisions.go.
+	selectsRevisions bool
+	// former has the rows that were in memory before the commit, which may have deleted some of them.
+	former engine.Changes
 
 	// stale is the query for the old rows that have not been swept yet. Each sweep advances its From.
 	stale engine.Past
@@ -53,7 +57,8 @@ type tableWriter struct {
 	pending engine.Changes
 	// deletions holds the stale rows, which wait to be sent with the new rows of their time.
 	deletions engine.Changes
-	// held has the job's held rows in a ChangedOnly pass. In any other pass, the state machine emits them.
+	// held has the job's held rows in a ChangedOnly pass. In any other pass, the state machine emits them, and they are
+	// here only if selectsRevisions is set.
 	held engine.Changes
 	// heldIDs has the IDs of the held rows, in any pass.
 	heldIDs map[engine.RowID]bool
@@ -70,6 +75,8 @@ func (t *task) newTableWriter(j *job.Job, x job.Table, catalog *engine.Plan) (*t
 	w := &tableWriter{Table: x, task: t, stored: table, compares: j.ChangedOnly, oldest: t.Oldest(x.Table),
 		groups: engine.Groups{Column: x.GroupColumn, Values: j.Groups.Values}}
 
+	w.selectsRevisions = t.selectsRevisions(catalog, &x)
+
 	// An overlay deletes no rows, and neither does an action that only adds rows.
 	w.swept = x.Overlay || (x.AddBefore != 0 && x.AddBefore == x.To)
 	w.stale = askFor(table, x.Stale(), w.groups)
@@ -81,7 +88,7 @@ func (t *task) newTableWriter(j *job.Job, x job.Table, catalog *engine.Plan) (*t
 	if x.Retimed == nil {
 		w.stale.Except = w.heldIDs
 	}
-	if j.ChangedOnly {
+	if j.ChangedOnly || w.selectsRevisions {
 		w.held = held
 	}
 
@@ -209,7 +216,11 @@ func (w *tableWriter) write(ctx context.Context, upTo int64) (err error) {
 	if len(w.expired.IDs) > 0 {
 		w.expired = w.expired.Filter(func(i int) bool { return !produced.has(w.expired.IDs[i]) })
 	}
-	if err := w.sweep(ctx, w.storedAround(rows).To, produced); err != nil {
+	sweepTo := w.storedAround(rows).To
+	if w.selectsRevisions && w.time >= 0 && upTo == math.MaxInt64 {
+		sweepTo = upTo // a new row can replace a stale one that begins later
+	}
+	if err := w.sweep(ctx, sweepTo, produced); err != nil {
 		return err
 	}
 
@@ -222,7 +233,18 @@ func (w *tableWriter) write(ctx context.Context, upTo int64) (err error) {
 	if err != nil {
 		return err
 	}
+	if w.selectsRevisions {
+		return w.sendRevisionsApart(ctx, rows)
+	}
 	return w.sendWithDeletions(ctx, rows)
+}
+
+// send passes deletions, and the rows that go with them, to the sinks.
+func (w *tableWriter) send(ctx context.Context, rows engine.Changes) error {
+	if w.selectsRevisions {
+		return w.task.sendAs(ctx, job.OpRevisions, rows)
+	}
+	return w.task.send(ctx, rows)
 }
 
 // sendWithDeletions sends new rows in the same log entries as the deletions of the stale rows of their time. A query
@@ -230,7 +252,7 @@ func (w *tableWriter) write(ctx context.Context, upTo int64) (err error) {
 // are sent first.
 func (w *tableWriter) sendWithDeletions(ctx context.Context, rows engine.Changes) error {
 	if len(w.deletions.IDs) == 0 {
-		return w.task.send(ctx, rows)
+		return w.send(ctx, rows)
 	}
 
 	keys := map[string]bool{}
@@ -251,7 +273,7 @@ func (w *tableWriter) sendWithDeletions(ctx context.Context, rows engine.Changes
 		times := both.Rows.Cols[w.time].I64
 		slices.SortStableFunc(order, func(a, b int32) int { return cmp.Compare(times[a], times[b]) })
 	}
-	return w.task.send(ctx, both.Pick(order))
+	return w.send(ctx, both.Pick(order))
 }
 
 func (w *tableWriter) sendDeletions(ctx context.Context) error {
@@ -260,7 +282,7 @@ func (w *tableWriter) sendDeletions(ctx context.Context) error {
 	if len(gone.IDs) == 0 {
 		return nil
 	}
-	return w.task.send(ctx, gone)
+	return w.send(ctx, gone)
 }
 
 // storedAround returns a query for the stored rows in the time range of some new rows.

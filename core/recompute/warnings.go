@@ -8,6 +8,7 @@ import (
 	"signalbox/core/deliver/sinkset"
 	"signalbox/core/fsm/job"
 	"signalbox/engine"
+	"signalbox/internal/feature"
 	"signalbox/sinks"
 )
 
@@ -35,20 +36,30 @@ func (r *Runner) SinkWarnings(ctx context.Context, request Request, p *Planned) 
 		}
 	}
 
-	return slices.Concat(warnings, r.userTableWarnings(request.Cause, p), endpointWarnings(request.Cause, p))
+	return slices.Concat(warnings, r.userTableWarnings(request.Cause, p), r.endpointWarnings(request.Cause, p))
 }
 
-// endpointWarnings warns about the tables that have an endpoint. A job sends nothing there, so the endpoint keeps the
-// rows that the job replaces, and lacks those that it adds.
-func endpointWarnings(cause job.Cause, p *Planned) (warnings []SinkWarning) {
+// endpointWarnings warns about the tables whose endpoint does not get all that a job writes.
+func (r *Runner) endpointWarnings(cause job.Cause, p *Planned) (warnings []SinkWarning) {
+	sendsCorrections := feature.At(r.Level()).Has(feature.EndpointCorrections)
 	before, after := p.catalog.Tables()
 	for _, t := range sinks.Tables(after) {
 		_, existed := FindTable(before, t.Name)
 		isNew := cause == job.Backfill && !existed // the step that creates the table says this already
-		if name := t.Destinations.Endpoint.Name; name != "" && !isNew && len(p.actionsOf(t.Name)) > 0 {
-			warnings = append(warnings, SinkWarning{t.Name, fmt.Sprintf("this job sends no rows or retractions to the "+
-				"endpoint %s. To send the rows afterwards, run signalbox sinks sync %[1]s --table %s", name, t.Name)})
+		to := t.Destinations
+		if to.Endpoint.Name == "" || isNew || len(p.actionsOf(t.Name)) == 0 {
+			continue
 		}
+
+		sent := "no rows or retractions"
+		switch {
+		case sendsCorrections && to.SendsPoints():
+			continue
+		case sendsCorrections && to.SendsJSON() && cause != job.Backfill:
+			sent = "only revisions of existing rows"
+		}
+		warnings = append(warnings, SinkWarning{t.Name, fmt.Sprintf("this job sends %s to the endpoint %s. "+
+			"To send all rows afterwards, run signalbox sinks sync %[2]s --table %s", sent, to.Endpoint.Name, t.Name)})
 	}
 	return warnings
 }

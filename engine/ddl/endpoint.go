@@ -39,6 +39,15 @@ func (d Destinations) IsEndpointCommand() bool {
 	return d.Endpoint.Name != "" && d.Payload != "" && !d.Endpoint.Late
 }
 
+// SendsPoints reports whether the table's endpoint gets its rows as line protocol. A point overwrites its earlier
+// versions, so sending it again does no harm.
+func (d Destinations) SendsPoints() bool {
+	return d.Endpoint.Name != "" && d.Payload == "" && d.Endpoint.Format == LineProtocol
+}
+
+// SendsJSON reports whether the table's endpoint gets its rows as JSON. The receiver may act on each of them.
+func (d Destinations) SendsJSON() bool { return d.Endpoint.Name != "" && d.EndpointRetracts() }
+
 // EndpointRetracts reports whether the requests to the endpoint can say that a row is retracted.
 func (d Destinations) EndpointRetracts() bool {
 	return d.Payload == "" && d.Endpoint.Format != LineProtocol

@@ -371,4 +371,6 @@ const (
 	// TableUpgrades plans all tables again when the level rises. Those whose plan or row IDs differ are outdated, and
 	// a change can upgrade them with or without a backfill.
 	TableUpgrades
+	// EndpointCorrections marks the rows of jobs that an endpoint gets, and adds the job step OpRevisions.
+	EndpointCorrections
 )

@@ -1,8 +1,8 @@
 // Package endpoint sends the rows of tables to an HTTP endpoint.
 //
 // Delivery is at least once, and in order for each URL. Only the endpoint's response decides what happens to a row. A
-// row can be a command to a device, so the rows of jobs, such as backfills and imports, are not sent. Each endpoint is
-// a separate sink with its own cursor.
+// receiver may act on a row, so the rows of jobs, such as backfills and imports, are sent only if they are marked as
+// corrections. Each endpoint is a separate sink with its own cursor.
 package endpoint
 
 import (

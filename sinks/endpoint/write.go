@@ -103,17 +103,16 @@ func (s *Sink) attempt(ctx context.Context, batches []sinks.Batch, upTo uint64) 
 	return s.writePayloads(ctx, payloads, upTo)
 }
 
-// appendRecords encodes the rows of a table without a payload column. Of the output of jobs, it takes only the
-// retractions of a forget. The retractions of another job would leave the receiver without the rows that replace them.
+// appendRecords encodes the rows of a table without a payload column.
 func (s *Sink) appendRecords(records []record, b *sinks.Batch) []record {
-	if b.OfJob && !b.Forget {
+	if b.OfJob && !b.Correction && !b.Forget {
 		return records
 	}
 
 	var text []byte
 	encode := encoderOf(b)
 	for i := range b.IDs {
-		if b.OfJob && !row.Deleted(b, i) {
+		if !b.GoesToEndpoint(i) {
 			continue
 		}
 

@@ -25,6 +25,8 @@ const (
 	OpAbandon           // ends the job if it is tentative
 	OpCancel            // ends the job at a user's request, if it has changed nothing
 	OpCompare           // adds Comparison, from feature.OwnedRows on
+	// OpRevisions is like OpRows, for rows that an endpoint gets in JSON too. It needs feature.EndpointCorrections.
+	OpRevisions
 )
 
 // Step is a log item about a job. If Owner is not the job's owner, the step takes the job over, provided that Beat is
@@ -36,7 +38,8 @@ type Step struct {
 
 	// Each of the remaining fields belongs to one operation.
 
-	// Piece holds the rows of OpRows. For OpMark, it is the name of the Source if the pass is FromStored.
+	// Piece holds the rows of OpRows and OpRevisions. For OpMark, it is the name of the Source if the pass is
+	// FromStored.
 	Piece    []byte
 	Job      Job             // OpBegin
 	Base     uint64          // OpBegin: the version of the declarations that the job was planned on
@@ -83,7 +86,7 @@ func (s *Set) Apply(e Entry, step *Step) error {
 	j.Beat = e.Index
 
 	switch step.Op {
-	case OpRows:
+	case OpRows, OpRevisions:
 		return s.emit(e, j, step.Piece)
 	case OpFlush:
 		return s.flush(e, j)
@@ -122,7 +125,9 @@ func (s *Set) Apply(e Entry, step *Step) error {
 func (s *Step) needsUpgrade(e Entry) bool {
 	lacks := func(f feature.Feature) bool { return !feature.At(e.Engine.Level()).Has(f) }
 	switch {
-	case s.Op > OpCompare:
+	case s.Op > OpRevisions:
+		return true
+	case s.Op == OpRevisions && lacks(feature.EndpointCorrections):
 		return true
 	case s.Op == OpCompare && lacks(feature.OwnedRows):
 		return true

@@ -5,8 +5,26 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column/codec"
+	"signalbox/engine/ddl"
 	"signalbox/sinks"
 )
+
+// EnableCorrections makes the outbox mark the rows of jobs that endpoints get, as feature.EndpointCorrections requires.
+// A snapshot does not record it.
+func (o *Outbox) EnableCorrections() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.sendsCorrections = true
+}
+
+// MarkCorrected says that the job rows of some tables in the next Append are fit for an endpoint that takes JSON.
+func (o *Outbox) MarkCorrected(tables ...string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.sendsCorrections {
+		o.corrected = append(o.corrected, tables...)
+	}
+}
 
 // MarkRecomputed makes the next Append mark the changes of a table as sinks.Batch.Recomputed, if the table has an
 // endpoint.
@@ -37,36 +55,69 @@ func (o *Outbox) markTable(table string, kind byte) {
 	o.recomputed[table] = kind
 }
 
-// endpointRecord refines the kind of a record, so that an endpoint can tell which rows to send. Of a job's output, an
-// endpoint sends only the retractions of a forget.
+// clearTableMarks ends the marks that apply to one Append.
+func (o *Outbox) clearTableMarks() {
+	clear(o.recomputed)
+	o.corrected = nil
+}
+
+// endpointRecord refines the kind of a record, so that an endpoint can tell which rows to send.
 func (o *Outbox) endpointRecord(kind byte, job JobMark, table string) byte {
 	if marked, ok := o.recomputed[table]; ok && kind == recordRows {
-		return marked
+		kind = marked
+	} else if kind == recordJobRows && job.Forget && o.endpointOf(table) != "" {
+		kind = recordForgetRows
 	}
-	if kind == recordJobRows && job.Forget && o.endpointOf(table) != "" {
-		return recordForgetRows
+
+	if o.isCorrection(kind, table) {
+		kind |= recordCorrection
 	}
 	return kind
 }
 
+// isCorrection reports whether a table's endpoint gets a record that is not live output. It gets all points, and no
+// payloads. The receiver of JSON may act on a row, so it gets only what is marked for it, and what a forget has changed.
+func (o *Outbox) isCorrection(kind byte, table string) bool {
+	if !o.sendsCorrections || kind == recordRows {
+		return false
+	}
+
+	to := o.destinationsOf(table)
+	isMarked := isJobRecord(kind) && slices.Contains(o.corrected, table)
+	return to.SendsPoints() || (to.SendsJSON() && (isMarked || kind == recordPurgedRows))
+}
+
 func hasEndpoint(t sinks.Table) bool { return t.Destinations.Endpoint.Name != "" }
 
-// endpointOf returns the sink that is a table's endpoint now, or "".
-func (o *Outbox) endpointOf(table string) string {
+// destinationsOf returns the destinations that a table has now.
+func (o *Outbox) destinationsOf(table string) (to ddl.Destinations) {
 	if i, ok := o.current[table]; ok {
-		return o.defs[i].Destinations.Endpoint.Name
+		return o.defs[i].Destinations
 	}
-	return ""
+	return to
 }
 
-// ignoresJobs reports whether a sink is the table's endpoint and has no use for the rows that jobs write to it. The
-// endpoint of a table of commands does use them, to learn which commands are unsent.
+// endpointOf returns the sink that is a table's endpoint now, or "".
+func (o *Outbox) endpointOf(table string) string { return o.destinationsOf(table).Endpoint.Name }
+
+// GetsAllJobRows reports whether a sink is the table's endpoint, and gets every row that jobs write to the table.
+func (o *Outbox) GetsAllJobRows(sink, table string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	to := o.destinationsOf(table)
+	return o.sendsCorrections && to.Endpoint.Name == sink && to.SendsPoints()
+}
+
+// ignoresJobs reports whether a sink is the table's endpoint and has no use for the table's rows in a segment of job
+// rows. The endpoint of a table of commands does use them, to learn which commands are unsent.
 func (o *Outbox) ignoresJobs(sink, table string) bool {
-	return o.endpointOf(table) == sink && !o.defs[o.current[table]].Destinations.IsEndpointCommand()
+	to := o.destinationsOf(table)
+	getsAll := o.sendsCorrections && to.SendsPoints()
+	return to.Endpoint.Name == sink && !to.IsEndpointCommand() && !getsAll
 }
 
-// recordRepair adds the changes of a repair to a gap of the table's endpoint. Other jobs need no gap, because they warn
-// the operator who starts them. Nor do commands, which are reported as unsent.
+// recordRepair adds the changes of a repair that the table's endpoint does not get to a gap. Other jobs need no gap,
+// because they warn the operator who starts them. Nor do commands, which are reported as unsent.
 func (o *Outbox) recordRepair(index uint64, time int64, c *engine.Changes) {
 	sink := o.endpointOf(c.Table)
 	if _, registered := o.find(sink); !registered || !o.ignoresJobs(sink, c.Table) {

@@ -100,3 +100,38 @@ func TestTheRowsOfARepairAreAGapOfTheEndpointUntilASyncCoversThem(t *testing.T) 
 		t.Error("a sync has ended the gap of a retraction, which it does not send")
 	}
 }
+
+func TestARepairIsAGapOnlyForEvents(t *testing.T) {
+	for payload, isSent := range map[string]bool{"": true, "text": false} {
+		o, table, changes := withEndpoint(t, payload)
+		table.Destinations.Endpoint = ddl.Endpoint{Name: "erp", Format: ddl.JSONObject, Late: payload != ""}
+		o.Define([]sinks.Table{table})
+		o.EnableCorrections()
+
+		o.MarkJob(JobMark{Changes: 1, Durable: true, Repair: true})
+		o.MarkCorrected("t")
+		o.Append(1, 1, changes, nil)
+		batches, _, err := o.Read(0, 1<<20, 0)
+		if err != nil || !batches[0].OfJob || batches[0].GoesToEndpoint(0) != isSent || (len(o.Gaps()) == 0) != isSent {
+			t.Errorf("payload %q: %+v, gaps %+v, %v", payload, batches, o.Gaps(), err)
+		}
+	}
+}
+
+func TestLostCorrectionsAreAGapOfTheEndpoint(t *testing.T) {
+	for _, format := range []ddl.EndpointFormat{ddl.JSONObject, ddl.LineProtocol} {
+		o, table, changes := withEndpoint(t, "")
+		table.Destinations.Endpoint.Format = format
+		o.Define([]sinks.Table{table})
+		o.EnableCorrections()
+
+		for index := uint64(1); index <= 50; index++ {
+			o.MarkJob(JobMark{Changes: 1, Alone: true, Durable: true})
+			o.MarkCorrected("t")
+			o.Append(index, 1, changes, nil)
+		}
+		if o.gapOf("erp", Overflow) == nil {
+			t.Errorf("%s: %+v", format, o.Gaps())
+		}
+	}
+}

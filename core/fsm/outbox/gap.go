@@ -36,7 +36,8 @@ const (
 	Emptied   // the database has also lost its stamp; rows are resent only on request
 	NewTables // the sink has taken the tables in Lost only since UpTo; rows are resent only on request
 
-	// Repaired needs feature.Endpoints. A repair has changed rows that an endpoint gets only on request.
+	// Repaired needs feature.Endpoints. A repair has changed rows that an endpoint gets only on request. From
+	// feature.EndpointCorrections on, those are only payloads that are events.
 	Repaired
 )
 

@@ -9,10 +9,13 @@ import (
 // A job continues while a database is unreachable, so its rows may fill the outbox. They are kept in segments of their
 // own, which are dropped before any live rows.
 
-// needsJobSegment reports whether the changes of an entry belong in a segment of job rows.
+// needsJobSegment reports whether the changes of an entry belong in a segment of job rows. Such a segment has neither
+// deletions nor corrections in JSON, because its loss is no gap for those endpoints; see ignoresJobs.
 func (o *Outbox) needsJobSegment(job JobMark, changes []engine.Changes) bool {
-	deletes := func(c engine.Changes) bool { return slices.Contains(c.Deleted, true) }
-	return o.tracksGaps && job.Alone && !slices.ContainsFunc(changes, deletes)
+	isNeeded := func(c engine.Changes) bool {
+		return slices.Contains(c.Deleted, true) || (slices.Contains(o.corrected, c.Table) && o.destinationsOf(c.Table).SendsJSON())
+	}
+	return o.tracksGaps && job.Alone && !slices.ContainsFunc(changes, isNeeded)
 }
 
 // minJobRecord is the share of a segment that a record must fill to begin a segment of job rows. Smaller records, such

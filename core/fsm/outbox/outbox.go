@@ -118,6 +118,10 @@ type Outbox struct {
 	recomputed map[string]byte // the kind of record by table, for the next Append; see MarkRecomputed
 	volatile   []volatileMark
 
+	// See EnableCorrections.
+	sendsCorrections bool
+	corrected        []string // the tables of MarkCorrected, for the next Append
+
 	// See SetPolicy.
 	policyMaxBytes int64 // Policy.MaxBytes; 0 means that there is no policy yet
 	destinations   []destination
@@ -190,7 +194,7 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 	o.time = time
 	o.beginLegs(index)
 	job := o.takeJobMark(index, changes)
-	defer clear(o.recomputed)
+	defer o.clearTableMarks()
 	ofJob := o.needsJobSegment(job, changes)
 
 	// Discard the output that has no reader.
@@ -220,7 +224,7 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 			if o.tracksGaps {
 				o.track(index, kind, time, &changes[i])
 			}
-			if job.Repair && i < job.Changes {
+			if job.Repair && i < job.Changes && kind&recordCorrection == 0 {
 				o.recordRepair(index, time, &changes[i])
 			}
 		}

@@ -24,8 +24,12 @@ const (
 	recordRenumberedRows // backfill rows with sinks.Batch.Renumbered; from feature level 10
 )
 
+// recordCorrection is a bit that is combined with the kind of a record of rows, from feature level 10. See
+// sinks.Batch.Correction.
+const recordCorrection = 0x80
+
 func isJobRecord(kind byte) bool {
-	switch kind {
+	switch kind &^ recordCorrection {
 	case recordJobRows, recordBackfillRows, recordEarlierRows, recordForgetRows, recordRenumberedRows:
 		return true
 	}
@@ -107,7 +111,8 @@ func appendAlerts(dst []byte, time int64, ts []alert.Transition) []byte {
 func decodeRecord(payload []byte, defs []sinks.Table) (sinks.Batch, error) {
 	r := codec.NewReader(payload, "outbox record")
 	kind := r.Byte()
-	b := sinks.Batch{Time: r.Varint()}
+	b := sinks.Batch{Time: r.Varint(), Correction: kind&recordCorrection != 0}
+	kind &^= recordCorrection
 	switch kind {
 	case recordRows, recordJobRows, recordBackfillRows, recordEarlierRows, recordForgetRows, recordEditedRows,
 		recordPurgedRows, recordRenumberedRows:

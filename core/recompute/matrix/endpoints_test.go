@@ -18,7 +18,6 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
-	"signalbox/core/fsm/outbox"
 	"signalbox/deploy/dev/suite"
 	"signalbox/engine"
 	"signalbox/engine/column/text"
@@ -49,6 +48,7 @@ type webService struct {
 	mu         sync.Mutex
 	liveEntry  map[uint64]bool              // the log entries that came from agents
 	isSyncing  bool                         // any row may come
+	addsRows   bool                         // jobs may send rows that the service does not have
 	rows       map[string]map[string]string // by table and ID: the columns as JSON
 	commands   map[string]string            // the last, by device
 	violations []string
@@ -81,11 +81,15 @@ func (w *webService) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 			continue
 		}
 
-		w.checkOrigin(row.Index, line)
+		_, columns, _ := strings.Cut(strings.TrimSpace(string(line)), `"_deleted":false,`)
+		had, isKnown := w.rows[row.Source][row.ID]
+		if isCorrection := (isKnown && had != "{"+columns) || w.addsRows; !isCorrection {
+			w.checkOrigin(row.Index, line)
+		}
+
 		if w.rows[row.Source] == nil {
 			w.rows[row.Source] = map[string]string{}
 		}
-		_, columns, _ := strings.Cut(strings.TrimSpace(string(line)), `"_deleted":false,`)
 		w.rows[row.Source][row.ID] = "{" + columns
 	}
 }
@@ -131,8 +135,8 @@ func (w *webService) attach(n *node) (all []sinks.Sink) {
 }
 
 func servedSite(t *testing.T, op *operation, takesJobs bool) *site {
-	w := &webService{takesJobs: takesJobs, liveEntry: map[uint64]bool{}, rows: map[string]map[string]string{},
-		commands: map[string]string{}}
+	w := &webService{takesJobs: takesJobs, addsRows: op.repairs, liveEntry: map[uint64]bool{},
+		rows: map[string]map[string]string{}, commands: map[string]string{}}
 	server := httptest.NewServer(w)
 	t.Cleanup(server.Close)
 	w.url = server.URL
@@ -196,10 +200,11 @@ func (s *site) syncEndpoints() {
 	s.settle()
 }
 
-func TestEndpointsGetLiveRowsAndTheRestOnRequest(t *testing.T) {
+func TestEndpointsGetLiveRowsAndCorrectionsAndTheRestOnRequest(t *testing.T) {
 	suite.Part(t, "matrix")
 	t.Parallel()
-	withoutJobs := []string{"tunnel", "night", "report", "kill", "sync"}
+	endsEqual := []string{"tunnel", "night", "report", "kill", "sync", "repair", "repair-aged", "forget"}
+	addsOnly := []string{"refresh", "import", "import-device"} // the service lacks the new rows, and has no stale ones
 	for _, op := range operations {
 		t.Run(op.name, func(t *testing.T) {
 			t.Parallel()
@@ -208,14 +213,14 @@ func TestEndpointsGetLiveRowsAndTheRestOnRequest(t *testing.T) {
 			s.settle()
 
 			missing, extra := s.compareWithService()
-			if slices.Contains(withoutJobs, op.name) && len(missing)+len(extra) > 0 {
+			if slices.Contains(endsEqual, op.name) && len(missing)+len(extra) > 0 {
 				t.Errorf("the service lacks %s; has too many %s", few(missing), few(extra))
 			}
-			isReported := func() bool {
-				return slices.ContainsFunc(s.machine.Outbox().Gaps(), func(g outbox.Gap) bool { return g.Kind == outbox.Repaired })
+			if slices.Contains(addsOnly, op.name) && len(extra) > 0 {
+				t.Errorf("the service has stale rows: %s", few(extra))
 			}
-			if op.name == "repair" && !isReported() {
-				t.Errorf("no gap says that the service lacks %s", few(missing))
+			if gaps := s.machine.Outbox().Gaps(); len(gaps) > 0 {
+				t.Errorf("there are gaps: %+v", gaps)
 			}
 			isForgotten := func(row string) bool { return strings.Contains(row, `"`+newcomer.String()+`"`) }
 			if op.want == withoutNewcomer && slices.ContainsFunc(extra, isForgotten) {
@@ -229,9 +234,6 @@ func TestEndpointsGetLiveRowsAndTheRestOnRequest(t *testing.T) {
 			missing, _ = s.compareWithService()
 			if wrong := slices.Concat(missing, s.wrongCommands()); len(wrong)+len(s.machine.Unsent()) > 0 {
 				t.Errorf("after a sync: %s; unsent: %v", few(wrong), s.machine.Unsent())
-			}
-			if isReported() {
-				t.Errorf("after a sync: %+v", s.machine.Outbox().Gaps())
 			}
 			if s.stop(); s.service.violations != nil {
 				t.Error(few(s.service.violations))

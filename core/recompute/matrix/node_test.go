@@ -195,7 +195,7 @@ func (n *node) settle() {
 	index, _ := n.machine.Chain()
 	n.check(n.awaitSinks(n.t.Context(), index))
 	n.await("resending", func() bool {
-		isResending := func(g outbox.Gap) bool { return len(g.Spans) > 0 && g.Kind != outbox.Repaired }
+		isResending := func(g outbox.Gap) bool { return len(g.Spans) > 0 }
 		return !slices.ContainsFunc(n.machine.Outbox().Gaps(), isResending)
 	})
 	for n.results.Maintain(n.t.Context()) {
