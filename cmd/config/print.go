@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,12 +74,22 @@ func oneLine(v reflect.Value) string {
 		return "[" + strings.Join(parts, ", ") + "]"
 	case reflect.Map:
 		for name, value := range v.Seq2() {
-			parts = append(parts, oneLine(name)+": "+oneLine(value))
+			parts = append(parts, mapKey(name.String())+": "+oneLine(value))
 		}
 		slices.Sort(parts)
 		return "{" + strings.Join(parts, ", ") + "}"
 	}
 	return fmt.Sprint(v)
+}
+
+var plainKey = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// mapKey quotes a key only if YAML could read it as something else.
+func mapKey(name string) string {
+	if plainKey.MatchString(name) {
+		return name
+	}
+	return strconv.Quote(name)
 }
 
 // flagName turns a path into a flag name: mqtt.client_id becomes mqtt-client-id.

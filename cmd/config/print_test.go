@@ -39,4 +39,7 @@ sources:
 	if err := Load(&got, Source{File: write(t, printed.String())}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("other settings or an error (%v) from:\n%s", err, &printed)
 	}
+	if plain := "factors: {half: 0.5, none: null}"; !strings.Contains(printed.String(), plain) {
+		t.Errorf("%s is missing from:\n%s", plain, &printed)
+	}
 }
