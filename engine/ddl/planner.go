@@ -558,7 +558,8 @@ func (p *planner) buildStreamingTable(old *Relation, st sql.Statement) (*Relatio
 	p.chooseIDLevel(old, r)
 	if old != nil && p.cutsOver(r.Name) {
 		if err := p.cutOver(&continued, &s); err != nil {
-			return nil, []error{err}
+			p.addMistakes(File{}, err)
+			return nil, nil
 		}
 	}
 
