@@ -14,6 +14,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
 )
 
 // This file feeds the readings of a seed to a site, and disturbs it in several ways.
@@ -91,7 +92,7 @@ func newTrial(t *testing.T, p *pipeline) *trial {
 	x := &trial{site: newEmptySite(t, p.level, p.seed, options), pipeline: p}
 	x.clock = pipelineStart.Add(-time.Minute).UnixMicro()
 	x.elect()
-	x.apply("", catalog.Text("sources.sql", pipelineSources), catalog.Text("places.csv", placeRows))
+	x.apply("", catalog.Text("sources.sql", sourcesAt(p.level)), catalog.Text("places.csv", placeRows))
 	for agent := range pipelineAgents {
 		x.add(fsm.GrantItem(&wire.Hello{Protocol: wire.Protocol, Agent: agentName(agent), Install: [16]byte{byte(agent)}}))
 	}
@@ -105,6 +106,18 @@ func newTrial(t *testing.T, p *pipeline) *trial {
 	x.sendBatch(0, x.clock, settings)
 	x.sendBatch(1, x.clock)
 	return x
+}
+
+// sourcesAt returns pipelineSources without the options that a feature level lacks.
+func sourcesAt(level int) string {
+	sources := pipelineSources
+	if !feature.At(level).Has(feature.Retention) {
+		sources = strings.ReplaceAll(sources, ", retention '365 days'", "")
+	}
+	if !feature.At(level).Has(feature.DeviceKeys) {
+		sources = strings.ReplaceAll(sources, " OPTIONS (key 'k')", "")
+	}
+	return sources
 }
 
 func agentName(agent int) string { return fmt.Sprint("agent", agent) }
@@ -204,6 +217,16 @@ func (x *trial) live() {
 // withOutage lets one agent deliver a backlog after the core has stopped waiting for it. Tables that report missed
 // readings are refreshed, as the status advises.
 func (x *trial) withOutage() {
+	x.deliverBacklog()
+	for _, table := range x.nodes[0].Tables() {
+		if table.Missed.Rows > 0 || table.IgnoredRevisions() > 0 || x.warnsOfOutages(table.Name) {
+			x.refresh(catalog.RefreshRequest{Table: table.Name})
+		}
+	}
+	x.idle(2, stepLength)
+}
+
+func (x *trial) deliverBacklog() {
 	x.declare(x.tables...)
 	x.feed(1+x.rng.IntN(3), pipelineAgents)
 
@@ -215,13 +238,6 @@ func (x *trial) withOutage() {
 		x.sendBatch(offline, stepEnd(i), x.steps[i][offline]...)
 	}
 	x.finish()
-
-	for _, table := range x.nodes[0].Tables() {
-		if table.Missed.Rows > 0 || table.IgnoredRevisions() > 0 || x.warnsOfOutages(table.Name) {
-			x.refresh(catalog.RefreshRequest{Table: table.Name})
-		}
-	}
-	x.idle(2, stepLength)
 }
 
 // warnsOfOutages reports whether the plan of a table has said that an outage can change its rows.
