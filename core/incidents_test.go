@@ -136,6 +136,7 @@ var incidents = []incident{
 		{names{condition.DatabaseEmptied: "memory", condition.SinkRowsRefused: "a constraint"},
 			func(s *virtualSite) string {
 				s.ask("POST", "/v1/sinks/sync", `{"sink": "memory"}`)
+				s.skip(condition.ListedFor)
 				return healthyFreezers
 			}},
 	}},
@@ -404,7 +405,7 @@ var causedElsewhere = map[condition.Code][2]string{
 	condition.RowsLeftBehind:     {"core/deliver/leftover/leftover_test.go", "TestALostEditIsReportedUntilItIsDealtWith"},
 	condition.ScopeAmbiguous:     {"engine/ddl/scope/engine_test.go", "TestARegionIsToldTheFormThatWorks"},
 	condition.SettingPending:     {"core/limits_test.go", "TestLimitsChangeOnceAllVotersAgree"},
-	condition.SinkGap:            {"core/sinkgaps_test.go", "TestSyncFillsANewSink"},
+	condition.SinkGap:            {"core/sinkgaps_test.go", "TestEveryNodeReportsASinkThatTheLeaderLacks"},
 	condition.SourceFailing:      {"core/sources_test.go", "TestAFailingSourceAlertsAfterFiveMinutesDespiteRestarts"},
 	condition.SourceUnusable:     {"core/sources_test.go", "TestPollsSurviveAFailover"},
 	condition.TableNotLoaded:     {"core/sources_test.go", "TestBadPollsChangeNothing"},

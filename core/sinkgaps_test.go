@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/core/catalog"
 	"signalbox/core/client/admin"
 	"signalbox/sinks"
 	"signalbox/sinks/sqlite"
@@ -50,7 +49,7 @@ func (c *cluster) awaitNotice(m *member, text string, shown bool) {
 	})
 }
 
-func TestSyncFillsANewSink(t *testing.T) {
+func TestANewDatabaseIsFilled(t *testing.T) {
 	configured := false
 	c := databaseCluster(t, 1, func(*member) bool { return configured })
 	m := c.leader()
@@ -64,20 +63,16 @@ func TestSyncFillsANewSink(t *testing.T) {
 	c.stop(m)
 	configured = true
 	c.start(m)
-	c.awaitNotice(m, "signalbox sinks sync leader", true)
-	if n := c.shared.count("copy"); n != 0 {
-		t.Fatalf("the new sink has %d old rows", n)
-	}
-	if _, err := admin.New(m.cfg.Listen).SyncSink(t.Context(), catalog.SyncRequest{Sink: "leader"}); err != nil {
-		t.Fatal(err)
-	}
 	c.shared.until(t, "rows and past alerts", func() bool {
 		rows := c.shared.count("copy")
 		c.shared.mu.Lock()
 		defer c.shared.mu.Unlock()
 		return rows == 10 && len(c.shared.alerts) > 0
 	})
-	c.awaitNotice(m, "signalbox sinks sync leader", false)
+	c.poll("the end of the gap", func() bool {
+		s, err := c.status(m)
+		return err == nil && len(s.SinkGaps) == 0
+	})
 }
 
 func TestEveryNodeReportsASinkThatTheLeaderLacks(t *testing.T) {

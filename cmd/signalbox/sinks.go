@@ -24,8 +24,9 @@ const syncHelp = `Resend stored rows and past alerts from results.db to Cassandr
   signalbox sinks sync cassandra
   signalbox sinks sync postgres --table trip_load --table alerts --from '3 days ago'
 
-Use it to fill a new or emptied database; gaps after an outage are closed without it. It recomputes and deletes nothing,
-and live rows go first. The cluster continues if you interrupt the command; signalbox sinks dismiss cancels it.
+Use it after you truncate a table. New and emptied databases, and gaps after an outage, are filled without it. It recomputes
+and deletes nothing, and live rows go first. The cluster continues if you interrupt the command; signalbox sinks dismiss
+cancels it.
 
 In a table that cassandra_table names, it reverts other programs' updates and deletions of those rows, and restarts
 their TTLs. Periods before write_from are left alone.

@@ -287,6 +287,8 @@ type Status struct {
 	HeldTables int `json:"held_tables,omitempty"`
 	// Behind is how long the sink has had unwritten output. It is set only on a node that writes the sink.
 	Behind time.Duration `json:"-"`
+	// EmptiedAt is when this node last found the sink's database emptied or replaced, or zero.
+	EmptiedAt time.Time `json:"-"`
 }
 
 // Selections returns, by sink, the streaming tables that it takes. It omits sinks that take every table, and does not

@@ -65,7 +65,7 @@ func (g Gap) IsFault() bool {
 	return g.Cause == causeJob && len(g.Lost) > 0
 }
 
-// awaitsSync reports whether the gap is filled only on request.
+// awaitsSync reports whether the leader has yet to replace the gap by a sync; see fill.go.
 func (g Gap) awaitsSync() bool { return g.Cause == CauseNewSink || g.Cause == CauseEmptied }
 
 func timeText(us int64) string { return time.UnixMicro(us).UTC().Format(time.RFC3339) }
@@ -142,11 +142,11 @@ func (g Gap) String() string {
 	switch g.Cause {
 	case CauseNewSink:
 		if len(g.Tables) > 0 {
-			return "it has only the results since it was added for " + wording.Few(g.Tables, maxListedTables)
+			return "it will be filled with the stored results of " + wording.Few(g.Tables, maxListedTables)
 		}
-		return "it has only the results since it was added"
+		return "it is new, and will be filled with the stored results"
 	case CauseEmptied:
-		return "its database was emptied or replaced; signalbox sinks sync fills it"
+		return "its database was emptied or replaced, and will be filled with the stored results"
 	case causeJob:
 		parts = append(parts, "a job has gone on without it")
 	case CauseRepair:

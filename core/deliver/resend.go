@@ -101,6 +101,10 @@ func (db *databaseDriver) resend(ctx context.Context, ob *outbox.Outbox) (more b
 		return false
 	}
 
+	if tried, err := db.fill(ctx, ob); tried {
+		return db.noteResend(err)
+	}
+
 	gap, span, found := db.nextSpan(ob)
 	definitions, _ := ob.Tables()
 

@@ -80,7 +80,22 @@ type site struct {
 	expires  bool          // the deletions of the table untimed come from state_ttl
 	reset    atomic.Uint64 // the entry at which the table untimed is reset; 0 = never
 
-	tombstones []sinks.Tombstone // guarded by database.mu
+	// These are guarded by database.mu.
+	tombstones []sinks.Tombstone
+	userTable  string // the running table that names a destination in the database
+}
+
+func (s *site) Tables() (running []engine.TableInfo) {
+	s.database.set(func() {
+		for _, name := range []string{"windows", "untimed"} {
+			t := engine.TableInfo{Name: name, Kind: ddl.KindStreaming}
+			if name == s.userTable {
+				t.Destinations.Endpoint.Name = "db" // the only option that can name a sink called db
+			}
+			running = append(running, t)
+		}
+	})
+	return running
 }
 
 func (s *site) Submit(_ context.Context, it fsm.Item) (fsm.Result, error) {

@@ -162,8 +162,7 @@ func (db *databaseDriver) rewind(ctx context.Context, found sinks.Stamp) error {
 	db.stamps.due = true
 
 	if found.Time == 0 {
-		db.w.log(slog.LevelWarn,
-			"the database was emptied or replaced; to fill it, run: signalbox sinks sync "+db.sink.Name())
+		db.w.withStatus(func(s *Status) { s.EmptiedAt = time.Now() })
 	} else {
 		db.w.log(slog.LevelWarn, fmt.Sprintf("the database has lost the writes since %s; see signalbox sinks. "+
 			"If some of its tables or nodes were copied earlier, also run: signalbox sinks sync %s",

@@ -112,9 +112,9 @@ var infoByCode = map[Code]Info{
 	BackupIncomplete: {Class: Lost, Kind: Damage,
 		Meaning: "The newest backup lacks readings, because history was damaged or incomplete.",
 		Remedy:  "Keep the older backups, and make another one once history is repaired."},
-	DatabaseEmptied: {Class: Lost, Kind: Damage,
-		Meaning: "The database of a sink was emptied or replaced.",
-		Remedy:  "Fill it with `signalbox sinks sync NAME`, or accept the loss with `signalbox sinks dismiss NAME`."},
+	DatabaseEmptied: {Class: Lost, Kind: Event,
+		Meaning: "The database of a sink was emptied or replaced. Signalbox fills it with the rows that `results.db` still has.",
+		Remedy:  "Restore older rows from the database's backup. For a `cassandra_table`, run the sync command in the message."},
 	SinkRowsRefused: {Class: Lost, Kind: Event,
 		Meaning: "A sink refused rows permanently. They are not retried.",
 		Remedy: "`$rejected` has the rows and the reasons. Remove the cause. For a database, then run " +

@@ -27,14 +27,14 @@ type GapKind uint8
 const (
 	Overflow  GapKind = iota // the outbox dropped rows that the sink had not acknowledged
 	Requested                // an operator or a refresh asks for stored rows
-	NewSink                  // the sink was added when tables already existed; rows are resent only on request
+	NewSink                  // the sink was added when tables already existed
 
 	// These need a Policy.
 
 	Deferred  // a job has continued without waiting for the sink
 	Rewound   // the database has lost writes that it had acknowledged
-	Emptied   // the database has also lost its stamp; rows are resent only on request
-	NewTables // the sink has taken the tables in Lost only since UpTo; rows are resent only on request
+	Emptied   // the database has also lost its stamp
+	NewTables // the sink has taken the tables in Lost only since UpTo
 
 	// Repaired needs feature.Endpoints. A repair has changed rows that an endpoint gets only on request. From
 	// feature.EndpointCorrections on, those are only payloads that are events.
@@ -46,7 +46,8 @@ const (
 // A sink has at most one gap of each kind except Requested. Every row that the sink lacks, and that no later entry has
 // changed, has a log index in (After, UpTo] and lies in one of Spans, or its table is in Lost. Deletions are not part
 // of a gap: the outbox keeps them separately, and Read returns them. A gap ends when Spans and Lost are empty, except
-// that NewSink and Emptied gaps have neither and last until they are dismissed.
+// that NewSink and Emptied gaps have neither and last until they are dismissed. For a database, the leader does that
+// when it starts the sync that fills them.
 type Gap struct {
 	ID           uint64
 	Version      uint64 // increases when the gap grows, which invalidates any Progress in flight

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"signalbox/core/deliver"
 	"signalbox/core/deliver/leftover"
@@ -38,6 +37,10 @@ func Sinks(node string, hasPeers bool, configured sinkset.Set, status []deliver.
 			stated = append(stated, condition.New(condition.SinkFailing, "", "The sink %s fails: %s", s.Name, s.LastError))
 		}
 
+		if !s.EmptiedAt.IsZero() {
+			stated = append(stated, databaseEmptied(sink, configured, running).At(s.EmptiedAt))
+		}
+
 		if sink.Scope() != sinks.Leader {
 			subject += " on " + node
 			if s.Missing != "" && s.Gap == "" { // SinkGap reports a gap
@@ -52,6 +55,21 @@ func Sinks(node string, hasPeers bool, configured sinkset.Set, status []deliver.
 		list = append(list, condition.About(subject, stated)...)
 	}
 	return list
+}
+
+// databaseEmptied says which rows a database that was emptied gets back.
+func databaseEmptied(sink *sinkset.Sink, configured sinkset.Set, running []sinks.Table) condition.Condition {
+	text := "It has only the results since, because the sqlite sink is off."
+	if configured.FillsGaps(sink) {
+		text = "Signalbox fills it with the stored results. Rows that have expired in results.db do not return."
+		for _, t := range running {
+			if sink.WritesUserTable(&t) {
+				text += fmt.Sprintf(" To fill your table %s too, run: signalbox sinks sync %s --table %s.",
+					sink.Declared(&t), sink.Name(), t.Name)
+			}
+		}
+	}
+	return condition.New(condition.DatabaseEmptied, "", "The database of the %s sink was emptied or replaced. %s", sink.Name(), text)
 }
 
 // SinkWorkers returns the conditions of the background workers that run beside delivery. Most of them run only on the
@@ -104,22 +122,6 @@ func SinkGaps(delivery *deliver.Delivery, unwritten []deliver.Status) (list []co
 		name := outbox.SinkName(g.Sink)
 		text := fmt.Sprintf("The %s sink has a gap: %s.", g.Sink, g)
 		switch _, here := delivery.Sink(name); {
-		case g.Cause == deliver.CauseEmptied:
-			list = append(list, condition.New(condition.DatabaseEmptied, "sink "+name,
-				"The database of the %s sink was emptied or replaced, and has only "+
-					"the results since. To send it the stored ones, run: signalbox sinks sync %[1]s. "+
-					"To do without: signalbox sinks dismiss %[1]s", name))
-		case len(g.Tables) > 0:
-			list = append(list, condition.New(condition.SinkGap, "sink "+name,
-				"The %s sink has only the results since it was added for %s. "+
-					"To send it the stored ones, run: signalbox sinks sync %[1]s --table %[3]s. "+
-					"To do without: signalbox sinks dismiss %[1]s",
-				name, strings.Join(g.Tables, ", "), strings.Join(g.Tables, " --table ")))
-		case g.Cause == deliver.CauseNewSink:
-			list = append(list, condition.New(condition.SinkGap, "sink "+name,
-				"The %s sink has only the results since it was added. "+
-					"To send it the stored ones, run: signalbox sinks sync %[1]s. "+
-					"To do without: signalbox sinks dismiss %[1]s", name))
 		case len(g.Sync) > 0 && g.Cause == deliver.CauseRepair:
 			list = append(list, condition.New(condition.SinkGap, "sink "+name,
 				"%s To do without them, run: signalbox sinks dismiss %s", text, name))
