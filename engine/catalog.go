@@ -76,6 +76,7 @@ type catalog struct {
 	classes map[*relation]ddl.Class
 
 	compressible map[*relation]bool
+	longPeriods  map[*relation]bool
 	owned        map[*relation]ddl.OwnedRows
 	dating       map[*relation]ddl.Dating
 	scopes       func() []*ddl.Scope
@@ -84,7 +85,7 @@ type catalog struct {
 func newCatalog(d *ddl.Catalog) *catalog {
 	return &catalog{Catalog: d, byName: map[string]*relation{}, classes: map[*relation]ddl.Class{},
 		compressible: map[*relation]bool{}, owned: map[*relation]ddl.OwnedRows{},
-		dating: map[*relation]ddl.Dating{}, scopes: sync.OnceValue(d.Scopes)}
+		longPeriods: map[*relation]bool{}, dating: map[*relation]ddl.Dating{}, scopes: sync.OnceValue(d.Scopes)}
 }
 
 func (c *catalog) find(name string) *relation { return c.byName[strings.ToLower(name)] }
@@ -95,6 +96,7 @@ func (c *catalog) add(r *relation) {
 
 	c.classes[r] = c.Classify(r.Relation)
 	c.compressible[r] = c.Compressible(r.Relation)
+	c.longPeriods[r] = c.HasLongPeriods(r.Relation)
 	owned := c.OwnedRows(r.Relation)
 	if r.Destinations.CassandraTable != "" {
 		owned.Device = c.deviceColumns(r, slices.Equal)
@@ -204,6 +206,9 @@ func (c *catalog) describe(r *relation, level int) TableInfo {
 		t.EventTime = at
 		t.AwaitsRetention = !r.Expires && r.Options.Retention == 0
 		t.Compressible = c.compressible[r]
+	}
+	if feature.At(level).Has(feature.LastingPeriods) {
+		t.Lasts = c.longPeriods[r] && r.Options.Retention == 0
 	}
 	return t
 }

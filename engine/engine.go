@@ -361,6 +361,10 @@ type TableInfo struct {
 	AwaitsRetention bool // rows that an earlier release never expired stay until a retention is declared
 	Compressible    bool // it may have compress_after
 
+	// Lasts says that the rows never expire, because they stand for a day or longer and no retention is declared. It
+	// needs feature.LastingPeriods.
+	Lasts bool
+
 	Destinations ddl.Destinations
 	RowKey       ddl.RowKey // of a table with Destinations
 	Owned        ddl.OwnedRows

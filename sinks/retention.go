@@ -1,6 +1,21 @@
 package sinks
 
-import "time"
+import (
+	"time"
+
+	"signalbox/engine"
+)
+
+// Lasting is the Table.Retention of a table that is exempt from the sink's default; see engine.TableInfo.Lasts. A TTL
+// that an operator has set on the table in a database still applies.
+const Lasting = -time.Second
+
+func retentionOf(t *engine.TableInfo) time.Duration {
+	if t.Lasts {
+		return Lasting
+	}
+	return t.Options.Retention
+}
 
 // Retainer is a sink that deletes old rows, and follows Table.Retention.
 type Retainer interface {

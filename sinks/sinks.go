@@ -45,7 +45,7 @@ type Table struct {
 	Time string
 
 	AppendOnly bool          // each row is emitted once: none is revised or deleted
-	Retention  time.Duration // as declared; 0 selects the sink's default
+	Retention  time.Duration // as declared, or Lasting; 0 selects the sink's default
 
 	// From feature level 4 on; see engine.TableInfo.
 	Edits           ddl.Edits
@@ -88,7 +88,7 @@ func Tables(relations []engine.TableInfo) (out []Table) {
 				Device:          r.Device,
 				Time:            r.Time,
 				AppendOnly:      r.Changelog == plan.AppendOnly || r.WasAppendOnly,
-				Retention:       r.Options.Retention,
+				Retention:       retentionOf(&r),
 				Edits:           r.Edits,
 				EventTime:       r.EventTime,
 				AwaitsRetention: r.AwaitsRetention,

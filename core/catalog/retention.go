@@ -24,13 +24,16 @@ func (c *Catalog) planRetention(p *engine.Plan) {
 		}
 
 		switch {
-		case was == r.Options.Retention:
-		case r.Kind == ddl.KindStream:
+		case r.Kind == ddl.KindStream && was != r.Options.Retention:
 			c.planStreamRetention(p, r.Name, was, r.Options.Retention)
 		case r.Kind == ddl.KindStreaming:
+			// An edit also changes the retention if it turns days into hours; see sinks.Lasting.
 			from, existed := recompute.FindTable(before, r.Name)
 			to, _ := recompute.FindTable(after, r.Name)
-			if i, _ := sinkrow.TimeColumn(&to); i < 0 && !to.Expires() && to.Retention != 0 {
+			if from.Retention == to.Retention {
+				continue
+			}
+			if i, _ := sinkrow.TimeColumn(&to); i < 0 && !to.Expires() && to.Retention > 0 {
 				p.Warn(r.Kind, r.Name, "retention has no effect: no TIMESTAMP column has the time of its rows")
 			} else if existed {
 				c.planTableRetention(p.Step(r.Kind, r.Name), from, to)

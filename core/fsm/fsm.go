@@ -551,6 +551,7 @@ func (m *Machine) raise(level int) {
 		return
 	}
 
+	hadLastingPeriods := s.features().Has(feature.LastingPeriods)
 	s.raiseJobs(level)
 	s.level = level
 	s.chain = 0
@@ -565,6 +566,9 @@ func (m *Machine) raise(level int) {
 		s.outbox.TrackGaps(s.time)
 	}
 	s.enableCorrections()
+	if !hadLastingPeriods {
+		s.resendLastingRows()
+	}
 	s.decompressDropped()
 	m.level.Store(int64(level))
 

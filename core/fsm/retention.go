@@ -1,9 +1,12 @@
 package fsm
 
 import (
+	"math"
+	"slices"
 	"strings"
 	"time"
 
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine/ddl"
 )
 
@@ -19,4 +22,20 @@ func (m *Machine) retain() {
 		}
 	}
 	m.opts.History.Retain(streams)
+}
+
+// resendLastingRows has the stored rows of the tables that no longer expire written to Cassandra again. Cassandra keeps
+// the TTL with which a row was written.
+func (s *state) resendLastingRows() {
+	var spans []outbox.Span
+	for _, t := range s.engine.Tables() {
+		if t.Lasts && t.Destinations.CassandraTable == "" {
+			spans = append(spans, outbox.Span{Table: t.Name, From: math.MinInt64, To: math.MaxInt64})
+		}
+	}
+
+	isStore := func(c outbox.Cursor) bool { return outbox.SinkName(c.Name) == "sqlite" }
+	if spans != nil && slices.ContainsFunc(s.outbox.Cursors(), isStore) {
+		s.outbox.Sync("cassandra", spans, s.time) // does nothing without that sink
+	}
 }

@@ -2,9 +2,11 @@ package ddl
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"signalbox/engine/expr"
+	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 )
 
@@ -60,4 +62,45 @@ func (r *Relation) retentionChange() string {
 		return "its retention is the default"
 	}
 	return "its retention is " + RetentionText(r.Options.Retention)
+}
+
+// HasLongPeriods reports whether each row of a table stands for a day or longer, so that the default retention does not
+// apply. Such rows are few, and bills and reports need them for years. The table's inputs must be in the catalog.
+func (c *Catalog) HasLongPeriods(r *Relation) bool {
+	if r.Kind != KindStreaming || c.rowSpacing(r) < oneDay {
+		return false
+	}
+	if apart := spacing(r.Query.Root); apart > 0 && apart < oneDay.Microseconds() {
+		return false // it shows only the date of shorter windows
+	}
+	if slices.ContainsFunc(plan.Aggregates(r.Query.Root), func(a *plan.Aggregate) bool { return plan.IsStreaming(a) }) {
+		return true
+	}
+
+	// Without an aggregation, a table can have a row for each row of its inputs, even if it shows only their date.
+	return !slices.ContainsFunc(r.Reads, func(name string) bool {
+		input := c.Find(name)
+		return input != nil && (input.Kind == KindStream || (input.Kind == KindStreaming && !c.HasLongPeriods(input)))
+	})
+}
+
+// rowSpacing returns how far apart the successive values of a table's finest time column are. It is 0 for a table
+// without an event time.
+func (c *Catalog) rowSpacing(r *Relation) time.Duration {
+	at := c.EventTime(r)
+	if at.Column == "" {
+		return 0
+	}
+
+	var steps []time.Duration
+	rows := c.timeCoverage(r, false)
+	for i, f := range r.Schema.Fields {
+		if value, until, rises := rows.Step(i); rises && timeUnit(f.Type) != 0 {
+			steps = append(steps, time.Duration((rows.Value(i, until)-value)*timeUnit(f.Type))*time.Microsecond)
+		}
+	}
+	if steps == nil {
+		return at.Period // the column is one such as max(time), which lies inside the period
+	}
+	return slices.Min(steps)
 }

@@ -373,4 +373,6 @@ const (
 	TableUpgrades
 	// EndpointCorrections marks the rows of jobs that an endpoint gets, and adds the job step OpRevisions.
 	EndpointCorrections
+	// LastingPeriods exempts the rows for a day or longer from the default retention.
+	LastingPeriods
 )

@@ -36,7 +36,7 @@ type SchemaOptions struct {
 	Keyspace    string        `yaml:"keyspace" default:"signalbox" help:"keyspace of all result tables"`
 	Replication string        `yaml:"replication" default:"{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}" help:"used when the keyspace is created"`
 	Bucket      time.Duration `yaml:"bucket" default:"24h" help:"time span of one partition in new tables"`
-	TTL         time.Duration `yaml:"ttl" default:"2160h" help:"retention of timestamped rows (90 days); negative = unlimited"`
+	TTL         time.Duration `yaml:"ttl" default:"2160h" help:"retention of rows for less than a day (90 days); negative = unlimited"`
 }
 
 // These are Cassandra's bounds for a TTL, which has a resolution of seconds.
@@ -94,7 +94,8 @@ type layout struct {
 	hasBuckets bool   // the primary key has a time and its bucket
 	expires    bool   // rows have a TTL, and the table has time-window compaction
 	comment    string
-	retention  time.Duration // see sinks.Table
+	retention  time.Duration // as declared, or 0
+	lasts      bool          // the rows override a default TTL that the sink has set; see sinks.Lasting
 
 	names       []string // the names of the result's columns, by ordinal
 	entity      []int    // ordinals of the entity columns
@@ -109,7 +110,7 @@ type layout struct {
 	bucket time.Duration // as recorded in the table's comment; 0 selects the configured size
 	others []*layout     // the table's other versions that have the same primary key
 	// withoutTTL makes rows be written with TTL 0. It is set if the server has refused their TTL, or if the table's
-	// default TTL is left over from an earlier query.
+	// default TTL is the sink's own and does not apply to them.
 	withoutTTL bool
 	insertCQL  string // caches the result of insert
 	taken      bool   // another application has a table of this name
@@ -122,7 +123,9 @@ type layout struct {
 // bucket) and clustered newest first. Tables of current values are partitioned by entity alone, or by row ID if they
 // have no entity.
 func layoutOf(t *sinks.Table) *layout {
-	l := &layout{name: tableName(t.Name), names: row.Names(t.Schema), comment: t.Name, retention: t.Retention}
+	l := &layout{name: tableName(t.Name), names: row.Names(t.Schema), comment: t.Name, retention: max(0, t.Retention)}
+	l.lasts = t.Retention == sinks.Lasting
+	l.withoutTTL = l.lasts
 	l.entity, l.time = row.Place(t)
 
 	// Without an entity, partition by device, unless the partition of a device would grow for ever.

@@ -19,7 +19,7 @@ func (s *Sink) Retention(t sinks.Table) time.Duration {
 // ttl returns the TTL of new rows, or 0 if they never expire.
 func (l *layout) ttl(byDefault time.Duration) time.Duration {
 	ttl := cmp.Or(l.retention, byDefault)
-	if !l.expires || ttl <= 0 || ttl > mostTTL {
+	if !l.expires || l.lasts || ttl <= 0 || ttl > mostTTL {
 		return 0
 	}
 	return max(leastTTL, ttl)

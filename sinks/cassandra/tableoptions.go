@@ -110,10 +110,13 @@ func (v existingTable) recordedWindow() string {
 // only values that match the record in the table's comment, because the owner may have set any others. Each remaining
 // difference becomes a notice instead of an error, since rows can be written regardless.
 func (s *Sink) reconcile(ctx context.Context, l *layout, v existingTable) {
-	// Signalbox owns a value if the table still has the recorded one. If the rows no longer expire, a default TTL that
-	// it owns is left over from an earlier query, and each write overrides it.
+	// Signalbox owns a value if the table still has the recorded one. If the rows do not expire, each write overrides a
+	// default TTL that it owns.
 	_, ownTTL := v.recorded()
 	l.withoutTTL = !l.expires && v.ttl == ownTTL
+	if l.lasts {
+		l.withoutTTL = v.ttl == ownTTL || v.ttl == s.opt.defaultTTL()
+	}
 	ownsWindow := v.window() != "" && v.window() == v.recordedWindow()
 	// A table without buckets may have been created before its retention was declared. Its rows carry their own TTL.
 	onlyRowTTLs := !l.hasBuckets && l.retention != 0 && !ownsWindow

@@ -38,7 +38,7 @@ import (
 type Options struct {
 	URL       string        `yaml:"url" help:"REST gateway, for example http://hbase1:8080; empty = no HBase sink"`
 	Namespace string        `yaml:"namespace" default:"signalbox" help:"namespace of all result tables; created if missing"`
-	TTL       time.Duration `yaml:"ttl" default:"2160h" help:"retention of timestamped rows (90 days), set when a table is created; negative = unlimited"`
+	TTL       time.Duration `yaml:"ttl" default:"2160h" help:"retention of rows for less than a day (90 days), set when a table is created; negative = unlimited"`
 	Username  string        `yaml:"username" help:"for an authenticating proxy in front of the gateway"`
 	Password  string        `yaml:"password" secret:"true" help:"file:PATH or env:NAME"`
 	TLS       *tls.Config   // nil trusts the system's CAs

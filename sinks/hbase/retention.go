@@ -33,6 +33,11 @@ func (s *Sink) ttl(retention time.Duration) string {
 	return fmt.Sprint(min(cmp.Or(seconds, forever), forever))
 }
 
+// hasOperatorsTTL reports whether a family without a declared retention has another TTL than the default.
+func (s *Sink) hasOperatorsTTL(f columnFamily) bool {
+	return cmp.Or(f.Declared, "0") == "0" && f.TTL != s.ttl(0)
+}
+
 // declaredText returns the value of declaredAttribute for a retention.
 func declaredText(retention time.Duration) string { return fmt.Sprint(int64(retention / time.Second)) }
 

@@ -93,6 +93,7 @@ func (s *Sink) ensureTable(ctx context.Context, table string, expires bool, rete
 			"use another table name or another hbase.namespace, or add that family to share it", want.Name, family)
 	case err == nil && !expires && have.Families[ours].Declared == "":
 		// The rows do not expire, and no earlier query has left a TTL, so nothing needs to change.
+	case err == nil && expires && retention == sinks.Lasting && s.hasOperatorsTTL(have.Families[ours]):
 	case err == nil && cmp.Or(have.Families[ours].Declared, "0") != declaredText(retention):
 		if err := s.setRetention(ctx, table, retention); err != nil {
 			return err

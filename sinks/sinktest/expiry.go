@@ -44,7 +44,12 @@ func Expiry(t *testing.T, sink sinks.Sink, ttl func(table string) (time.Duration
 	}{
 		{"older", "", daily, 0},
 		{"older", ", retention '2 days'", daily, 48 * time.Hour},
-		{"daily", "", daily, time.Hour},
+		{"daily", "", daily, 0},
+		{"daily", ", retention '2 days'", daily, 48 * time.Hour},
+		{"daily", "", daily, 0},
+		{"grown", "", latest + ", window(time, '1 hour')", time.Hour},
+		{"grown", "", latest + ", window(time, '1 day')", 0},
+		{"grown", "", latest + ", window(time, '1 hour')", time.Hour},
 		{"instant", "", instant, time.Hour},
 		{"lagged", "", lagged, time.Hour},
 		{"joined", "", joined, time.Hour},

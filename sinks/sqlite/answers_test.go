@@ -238,11 +238,31 @@ func TestEveryEventTimeObeysRetention(t *testing.T) {
 				pass(4, false, "after the upgrade")
 				n.must(n.eng.Execute("CREATE STREAMING TABLE t OPTIONS (retention '30 days') AS " + query))
 			}
-			pass(4, expires, "beyond the retention")
+			isExempt := level == engine.Level && strings.Contains(query, "AS day") // it has no declared retention
+			pass(4, expires && !isExempt, "beyond the retention")
 			if aside := n.one("SELECT count(*) FROM _signalbox_tables WHERE name != 't'"); aside != "0" {
 				t.Errorf("level %d: %s was set aside", level, query)
 			}
 		}
+	}
+}
+
+func TestAnUpgradeEndsTheExpiryOfDailyTotals(t *testing.T) {
+	const day = 24 * 3600 * second
+	n := newNode(t, 9, "CREATE STREAMING TABLE t AS SELECT date_trunc('DAY', time) AS day, dev, sum(kwh) AS v"+
+		watermarked+"GROUP BY 1, 2")
+	n.reading(epoch, "old", 1)
+	for i := range 60 {
+		n.reading(n.now+day, "live", 1)
+		if i == 20 {
+			n.eng.Raise(engine.Level)
+		}
+		if i == 40 {
+			n.restart()
+		}
+	}
+	if rows := n.one("SELECT count(*) FROM t WHERE dev = 'old'"); rows != "1" {
+		t.Errorf("%s old rows are left after 60 days", rows)
 	}
 }
 

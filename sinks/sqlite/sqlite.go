@@ -50,7 +50,7 @@ import (
 // Options configures the sink. The zero value of each field takes its default.
 type Options struct {
 	Path      string        `yaml:"path" help:"the database file; empty = results.db in data_dir"`
-	Retention time.Duration `yaml:"retention" default:"720h" help:"retention of timestamped rows (30 days); negative = unlimited"`
+	Retention time.Duration `yaml:"retention" default:"720h" help:"retention of rows for less than a day (30 days); negative = unlimited"`
 
 	Now        func() time.Time // the clock of this node; default time.Now
 	PruneEvery time.Duration    // log time between two searches for expired rows; default 1 minute

@@ -84,6 +84,9 @@ func (j *Job) live(t Table, inputs variant) Live {
 
 	info := j.catalog[strings.ToLower(t.Name)]
 	l := Live{Key: info.Key, Retention: int64(info.Options.Retention.Seconds())}
+	if info.Lasts {
+		l.Retention = lastingRetention
+	}
 	if err := j.translateLive(&l, t.SQL, info, inputs); err != nil {
 		return Live{Skipped: err.Error()}
 	}
@@ -98,6 +101,9 @@ func (j *Job) live(t Table, inputs variant) Live {
 	}
 	return l
 }
+
+// lastingRetention is a retention in seconds that is too long for a TTL, so that the job writes none.
+const lastingRetention = 100 * 365 * 24 * 3600
 
 // translateLive chooses the output mode for the query in text, and fills in the queries and inputs of l. Its error says
 // why the streaming job cannot run the table.
