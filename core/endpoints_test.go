@@ -332,6 +332,43 @@ func TestEditingTheTableBelowSendsNoCommand(t *testing.T) {
 	}
 }
 
+func TestPayloadsOfSeveralDevicesOnOneURL(t *testing.T) {
+	const table = keyedBus + "CREATE STREAMING TABLE sold OPTIONS (endpoint 'erp', payload 'bus'%s) AS SELECT time, bus FROM STREAM bus"
+	api := newMockAPI(t)
+	endpoints := []endpoint.Options{{Name: "erp", URL: api.URL + "/{bus}"}}
+	c := endpointCluster(t, 1, nil, endpoints...)
+	m := c.leader()
+	c.apply(m, "p.sql", fmt.Sprintf(table, ""))
+
+	// Without its placeholder, the stored table is like one from a release that did not ask.
+	c.stop(m)
+	endpoints[0].URL = api.URL + "/events"
+	c.start(m)
+	c.leader()
+
+	live := &agent{t: t, name: "live", install: [16]byte{1}, addrs: c.addrs()}
+	feed := &agent{t: t, name: "feed", install: [16]byte{2}, addrs: c.addrs()}
+	expect := func(want ...string) {
+		t.Helper()
+		live.report(1, time.Now().UnixMilli())
+		feed.report(1, time.Now().UnixMilli()-20_000)
+		c.awaitSink(m, "erp", "all output", func(s deliver.Status) bool { return s.Lag == 0 })
+		if got := api.take("/events"); !slices.Equal(got, want) {
+			t.Fatalf("%q have arrived, want %q", got, want)
+		}
+	}
+
+	expect("live")
+	c.awaitNotice(m, "several devices share their URL", true)
+
+	c.apply(m, "p.sql", fmt.Sprintf(table, ", endpoint_late 'false'"))
+	expect("live")
+	c.awaitNotice(m, "commands of sold were dropped as stale", true) // which is only advice
+
+	c.apply(m, "p.sql", fmt.Sprintf(table, ", endpoint_late 'true'"))
+	expect("live", "feed")
+}
+
 func TestALiveRowOvertakesTheSyncOfAnEndpoint(t *testing.T) {
 	const stored = 200
 	api, arrived, release := newMockAPI(t), make(chan struct{}, 1), make(chan struct{})

@@ -401,6 +401,7 @@ var causedElsewhere = map[condition.Code][2]string{
 	condition.InputEvicted:       {"core/monitor/rulecheck/rejections_test.go", "TestATotalWithoutEvictedRowsIsWrong"},
 	condition.Membership:         {"core/members_test.go", "TestTwoNodesOnCopiesOfOneFolder"},
 	condition.MQTTFlood:          {"sinks/mqtt/jobrows_test.go", "TestOnlyABurstOfJobRowsIsReported"},
+	condition.PayloadsDropped:    {"core/endpoints_test.go", "TestPayloadsOfSeveralDevicesOnOneURL"},
 	condition.Project:            {"cmd/signalbox/up/faults_test.go", "TestAFaultEndsWithAnEditOfItsColumn"},
 	condition.RowsLeftBehind:     {"core/deliver/leftover/leftover_test.go", "TestALostEditIsReportedUntilItIsDealtWith"},
 	condition.ScopeAmbiguous:     {"engine/ddl/scope/engine_test.go", "TestARegionIsToldTheFormThatWorks"},

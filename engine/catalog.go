@@ -76,6 +76,7 @@ type catalog struct {
 	classes map[*relation]ddl.Class
 
 	compressible map[*relation]bool
+	origins      map[*relation]ddl.Origins
 	longPeriods  map[*relation]bool
 	owned        map[*relation]ddl.OwnedRows
 	dating       map[*relation]ddl.Dating
@@ -85,7 +86,8 @@ type catalog struct {
 func newCatalog(d *ddl.Catalog) *catalog {
 	return &catalog{Catalog: d, byName: map[string]*relation{}, classes: map[*relation]ddl.Class{},
 		compressible: map[*relation]bool{}, owned: map[*relation]ddl.OwnedRows{},
-		longPeriods: map[*relation]bool{}, dating: map[*relation]ddl.Dating{}, scopes: sync.OnceValue(d.Scopes)}
+		longPeriods: map[*relation]bool{}, dating: map[*relation]ddl.Dating{}, origins: map[*relation]ddl.Origins{},
+		scopes: sync.OnceValue(d.Scopes)}
 }
 
 func (c *catalog) find(name string) *relation { return c.byName[strings.ToLower(name)] }
@@ -103,6 +105,7 @@ func (c *catalog) add(r *relation) {
 	}
 	c.owned[r] = owned
 	c.dating[r] = c.Dating(r.Relation)
+	c.origins[r] = c.Origins(r.Relation)
 }
 
 // certified returns the event time up to which all agents have sent everything that a streaming table reads, also
@@ -198,6 +201,7 @@ func (c *catalog) describe(r *relation, level int) TableInfo {
 	t.Dating = c.dating[r]
 	t.Point = r.Point()
 	t.ConstantPayload = r.HasConstantPayload()
+	t.Origins = c.origins[r]
 
 	if feature.At(level).Has(feature.OwnedRows) {
 		t.Owned = c.owned[r]

@@ -373,7 +373,8 @@ type TableInfo struct {
 
 	StaticKey []string // the option key of a static table
 
-	ConstantPayload bool // see ddl.Relation.HasConstantPayload
+	ConstantPayload bool        // see ddl.Relation.HasConstantPayload
+	Origins         ddl.Origins // of a table with a payload
 
 	Suspended string       // why a streaming table no longer takes rows; empty while it runs
 	Missed    Missed       // the late rows that a streaming table lacks

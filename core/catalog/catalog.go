@@ -369,7 +369,7 @@ func (c *Catalog) describeEffects(ctx context.Context, p *engine.Plan, b *backfi
 
 // checkPlan runs the checks that the engine cannot make: of agent configurations, dashboards, sources and endpoints.
 func (c *Catalog) checkPlan(p *engine.Plan) error {
-	return errors.Join(checkFleet(p), checkPageFunctions(p), c.checkSources(p), c.checkEndpoints(p))
+	return errors.Join(checkFleet(p), checkPageFunctions(p), c.checkSources(p), c.checkEndpoints(p), c.checkPayloads(p))
 }
 
 // prepareJoins has all nodes build the static sides of large joins before the change is committed, while ingestion

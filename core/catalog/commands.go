@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -93,6 +94,51 @@ func (c *Catalog) sendUnsent(ctx context.Context, sink *sinkset.Sink, tables []s
 			"signalbox sinks dismiss %s", name)
 	}
 	return nil
+}
+
+// checkPayloads refuses a table that sends the payloads of several devices to one topic or URL, unless it says whether
+// they are events or commands. A table that did so before only gets a warning, so that it can still be edited.
+func (c *Catalog) checkPayloads(p *engine.Plan) error {
+	var mistakes []error
+	for _, t := range plannedTables(p) {
+		before := c.undeclaredOptions(p.Was, p.Was.Find(t.Name))
+		for _, option := range c.undeclaredOptions(p.Next, p.Next.Find(t.Name)) {
+			place := "topic"
+			if option == ddl.EndpointLate {
+				place = "URL"
+			}
+			text := fmt.Sprintf("the payloads of several devices can share a %s. If they are events that must all arrive, set "+
+				"%s 'true'. If they are commands for one actuator, set %[2]s 'false', which drops a payload after a newer one. "+
+				"Or give each device its own %[1]s, with a placeholder for each key column", place, option)
+
+			if slices.Contains(before, option) {
+				p.Warn(ddl.KindStreaming, t.Name, text)
+			} else {
+				mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: %s", t.Name, text))
+			}
+		}
+	}
+	return errors.Join(mistakes...)
+}
+
+// undeclaredOptions returns the options that a table needs and lacks; see ddl.Origins. r may be nil.
+func (c *Catalog) undeclaredOptions(in *ddl.Catalog, r *ddl.Relation) (options []string) {
+	if r == nil || r.Destinations.Payload == "" {
+		return nil
+	}
+
+	to := r.Destinations
+	origins := in.Origins(r)
+	if template, err := topic.Parse(to.MQTTTopic); to.IsCommand() && err == nil && origins.AreUndeclared(ddl.MQTTLate, template.Names) {
+		options = append(options, ddl.MQTTLate)
+	}
+
+	sink := c.sinks().Find(to.Endpoint.Name)
+	isKnown := sink != nil && sink.Endpoint != nil
+	if to.IsEndpointCommand() && isKnown && origins.AreUndeclared(ddl.EndpointLate, sink.Endpoint.Columns()) {
+		options = append(options, ddl.EndpointLate)
+	}
+	return options
 }
 
 // warnOfSharedTopics reports tables of commands that can write to one topic, but whose times cannot be compared.

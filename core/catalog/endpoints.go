@@ -71,8 +71,7 @@ func planEndpoint(p *engine.Plan, step *ddl.Step, t *sinks.Table) {
 	}
 }
 
-// warnOfURL warns if the placeholders in an endpoint's URL, or their absence, can keep rows of a table from being
-// delivered.
+// warnOfURL warns if the placeholders in an endpoint's URL can keep retractions from being delivered.
 func (c *Catalog) warnOfURL(p *engine.Plan, t *sinks.Table) {
 	to := t.Destinations
 	r := p.Next.Find(t.Name)
@@ -81,18 +80,11 @@ func (c *Catalog) warnOfURL(p *engine.Plan, t *sinks.Table) {
 		return
 	}
 
-	columns := sink.Endpoint.Columns()
-	for _, column := range columns {
+	for _, column := range sink.Endpoint.Columns() {
 		if to.EndpointRetracts() && !containsName(t.RowKey.Fixed, column) && p.Next.MayRetract(r) {
 			p.Warn(r.Kind, t.Name, fmt.Sprintf("`%s` is in the URL of the endpoint %s, but not in the table's key, so a "+
 				"retraction can be refused, or go to another URL than its row: use key columns in the URL", column, sink.Name()))
 		}
-	}
-
-	if to.IsEndpointCommand() && len(columns) == 0 && len(r.Shape().Entity) > 0 {
-		p.Warn(r.Kind, t.Name, fmt.Sprintf("all devices share the URL of the endpoint %s, so the payload of one is dropped "+
-			"after a newer one of another. Unless the payloads are commands to one receiver, set endpoint_late 'true'",
-			sink.Name()))
 	}
 }
 

@@ -108,7 +108,7 @@ func TestThePlanWarnsOfRetractionsThatCannotBeSent(t *testing.T) {
 		{asPoints + ", mode 'update'", hourly + " HAVING avg(co2) > 1", true},
 		{asPoints + ", mode 'update', state_ttl '1 day'", newest, true},
 		{asPoints + ", allowed_lateness '1 hour'", sessions, true},
-		{"endpoint 'erp', payload 'co2', mode 'update'", newest + " HAVING max_by(co2, time) > 1", true},
+		{"endpoint 'erp', payload 'co2', endpoint_late 'false', mode 'update'", newest + " HAVING max_by(co2, time) > 1", true},
 		{"endpoint 'erp', mode 'update'", newest + " HAVING max_by(co2, time) > 1", false},
 	} {
 		_, said := declareFor(t, engine.Level, c.options, c.query)
@@ -135,7 +135,6 @@ func TestApplyChecksEndpoints(t *testing.T) {
 		{asPoints, "SELECT time, site, room FROM STREAM air", "needs a field"},
 		{asPoints + ", endpoint_tags 'time'", readings, "is the timestamp"},
 		{asPoints, strings.Replace(hourly, "AS until", "AS time", 1), "called time"},
-		{"endpoint 'influx', payload 'co2'", readings, "set endpoint_late 'true'"},
 		{"endpoint 'erp', mode 'update'", "SELECT kind, max(room) AS room FROM STREAM air GROUP BY kind HAVING count(*) < 9", "not in the table's key"},
 	} {
 		if _, said := declareFor(t, engine.Level, c.options, c.query); !strings.Contains(said, c.want) {
@@ -145,6 +144,34 @@ func TestApplyChecksEndpoints(t *testing.T) {
 
 	if _, said := declareFor(t, 8, "endpoint 'erp'", readings); !strings.Contains(said, "needs feature level 9") {
 		t.Errorf("at level 8: %s", said)
+	}
+}
+
+func TestATableMustSayWhatThePayloadsOfSeveralDevicesAre(t *testing.T) {
+	const perRoom = "SELECT window.end AS time, room, avg(co2) AS co2" + fromAir + "GROUP BY room, window(time, '1 minute')"
+	for _, c := range []struct{ options, query, needs string }{
+		{"endpoint 'influx'", readings, "endpoint_late"},
+		{"endpoint 'erp'", readings, "endpoint_late"}, // its URL has the room, but not the site
+		{"endpoint 'influx'", "SELECT time, co2 FROM STREAM air", "endpoint_late"},
+		{"endpoint 'influx'", perRoom, "endpoint_late"},
+		{"endpoint 'influx', endpoint_late 'true'", readings, ""},
+		{"endpoint 'influx', endpoint_late 'false'", readings, ""},
+		{"endpoint 'erp'", perRoom, ""},
+
+		{"mqtt_topic 'all'", newest, "mqtt_late"},
+		{"mqtt_topic 'to/{room}'", "SELECT time, room, co2 FROM STREAM air", "mqtt_late"},
+		{"mqtt_topic 'all', endpoint 'influx', endpoint_late 'true'", readings, "mqtt_late"},
+		{"mqtt_topic 'all', mqtt_late 'false'", readings, ""},
+		{"mqtt_topic 'to/{site}/{Room}'", readings, ""},
+		{"mqtt_topic 'to/{site}/{room}'", newest, ""},
+		{"mqtt_topic 'all'", "SELECT max(co2) AS co2 FROM STREAM air", ""},
+		{"mqtt_topic 'all'", "SELECT window.end AS time, max(co2) AS co2" + fromAir + "GROUP BY window(time, '1 minute')", ""},
+	} {
+		_, said := declareFor(t, engine.Level, c.options+", payload 'co2'", c.query)
+		isRefused := strings.HasPrefix(said, "error")
+		if isRefused != (c.needs != "") || !strings.Contains(said, c.needs) {
+			t.Errorf("%s, %s: %s", c.options, c.query, said)
+		}
 	}
 }
 

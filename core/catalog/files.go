@@ -205,7 +205,7 @@ func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 		planDestinations(p)
 		p.WarnOfCostlyJoins()
 		p.WarnOfClockTraps()
-		err = errors.Join(checkFleet(p), checkPageFunctions(p))
+		err = errors.Join(checkFleet(p), checkPageFunctions(p), new(Catalog).checkPayloads(p))
 	}
 	return p, err
 }

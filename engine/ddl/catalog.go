@@ -114,6 +114,8 @@ type Relation struct {
 	shape      Shape
 
 	Destinations Destinations
+	// lateOptions says whether the table sets mqtt_late and endpoint_late, be it to their default; see Origins.
+	lateOptions lateOptions
 }
 
 // Document is a declaration that the engine stores as text, such as an alert receiver or a dashboard page. Its kind and

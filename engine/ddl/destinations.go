@@ -88,7 +88,10 @@ func destinationOptions() []option[Relation] {
 		{key: "mqtt_retain", read: func(o sql.Option, r *Relation) error {
 			return readBool(o, &r.Destinations.MQTTRetain)
 		}},
-		{key: "mqtt_late", read: func(o sql.Option, r *Relation) error { return readBool(o, &r.Destinations.MQTTLate) }},
+		{key: MQTTLate, read: func(o sql.Option, r *Relation) error {
+			r.lateOptions.mqtt = true
+			return readBool(o, &r.Destinations.MQTTLate)
+		}},
 		{key: kafkaTopic, read: readKafkaTopic},
 		{key: "kafka_key", read: func(o sql.Option, r *Relation) (err error) {
 			if o.Value != "_id" || Ordinal(r.Schema, o.Value) >= 0 {
@@ -113,7 +116,7 @@ func destinationOptions() []option[Relation] {
 var prerequisites = map[string][]string{
 	"unique":          {cassandraTable, kafkaTopic},
 	"mqtt_retain":     {mqttTopic},
-	"mqtt_late":       {mqttTopic},
+	MQTTLate:          {mqttTopic},
 	mqttMaxAge:        {mqttTopic},
 	"kafka_key":       {kafkaTopic},
 	"payload":         {mqttTopic, kafkaTopic},
@@ -122,7 +125,7 @@ var prerequisites = map[string][]string{
 	"cassandra_ttl":   {cassandraTable},
 	endpointFormat:    {endpoint},
 	endpointTags:      {endpoint},
-	endpointLate:      {endpoint},
+	EndpointLate:      {endpoint},
 	endpointMaxAge:    {endpoint},
 }
 

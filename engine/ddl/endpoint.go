@@ -57,7 +57,6 @@ const (
 	endpoint       = "endpoint"
 	endpointFormat = "endpoint_format"
 	endpointTags   = "endpoint_tags"
-	endpointLate   = "endpoint_late"
 	endpointMaxAge = "endpoint_max_age"
 )
 
@@ -70,7 +69,8 @@ func endpointOptions() []option[Relation] {
 		{key: endpoint, since: feature.Endpoints, read: readEndpoint},
 		{key: endpointFormat, since: feature.Endpoints, read: readEndpointFormat},
 		{key: endpointTags, since: feature.Endpoints, read: readEndpointTags},
-		{key: endpointLate, since: feature.Endpoints, read: func(o sql.Option, r *Relation) error {
+		{key: EndpointLate, since: feature.Endpoints, read: func(o sql.Option, r *Relation) error {
+			r.lateOptions.endpoint = true
 			return readBool(o, &r.Destinations.Endpoint.Late)
 		}},
 		{key: endpointMaxAge, since: feature.Endpoints, read: func(o sql.Option, r *Relation) error {
@@ -135,7 +135,7 @@ func (r *Relation) checkEndpoint(written []sql.Option) error {
 		switch {
 		case o.Key == endpointTags && !r.hasPoints():
 			return Errorf(o.Pos, "INVALID_OPTION", "endpoint_tags needs endpoint_format 'line_protocol', and no payload")
-		case (o.Key == endpointLate || o.Key == endpointMaxAge) && to.Payload == "":
+		case (o.Key == EndpointLate || o.Key == endpointMaxAge) && to.Payload == "":
 			return Errorf(o.Pos, "INVALID_OPTION", "%s is for commands, and needs the option payload", o.Key)
 		case o.Key == endpointFormat && r.hasPoints():
 			if err := r.checkPoint(); err != nil {

@@ -1,6 +1,8 @@
 package ddl
 
 import (
+	"slices"
+
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 )
@@ -22,4 +24,50 @@ func (r *Relation) HasConstantPayload() bool {
 	}
 	_, isConstant := expr.Constant(payload)
 	return isConstant
+}
+
+// The options that say whether a table's payloads are events ('true') or commands ('false').
+const (
+	MQTTLate     = "mqtt_late"
+	EndpointLate = "endpoint_late"
+)
+
+type lateOptions struct{ mqtt, endpoint bool }
+
+// Origins says which devices the payloads of a table come from. If those of several devices share a topic or a URL, they
+// are either events, which must all arrive, or commands for one actuator, of which an older one must not follow a newer
+// one. Only the user knows which. Origins follows from Shape, so it may decide a refusal or a notice, but no output.
+type Origins struct {
+	columns []string // the columns that tell the devices apart
+	unnamed bool     // there are several devices, and no columns tell them apart
+	written lateOptions
+}
+
+// Origins describes a table with a payload, whose inputs are in the catalog.
+func (c *Catalog) Origins(r *Relation) Origins {
+	shape := r.Shape()
+	if r.Destinations.Payload == "" || shape.Single {
+		return Origins{}
+	}
+
+	// keyWidth is the fewest columns that name a device in one of the streams.
+	keyWidth := 0
+	for _, x := range c.Dependencies(r.Reads) {
+		if n := len(x.Shape().Entity); x.Kind == KindStream && n > 0 && (keyWidth == 0 || n < keyWidth) {
+			keyWidth = n
+		}
+	}
+
+	// An aggregation that selects its groups makes one series of several devices.
+	isGrouped := c.Classify(r).Rows != OfReading && (len(shape.Key) > 0 || len(shape.Entity) > 0)
+	return Origins{columns: shape.Entity, unnamed: !isGrouped && len(shape.Entity) < keyWidth, written: r.lateOptions}
+}
+
+// AreUndeclared reports whether several devices share a topic or URL with these placeholders, and the table lacks the
+// option, which is MQTTLate or EndpointLate.
+func (o Origins) AreUndeclared(option string, placeholders []string) bool {
+	if (option == MQTTLate && o.written.mqtt) || (option == EndpointLate && o.written.endpoint) {
+		return false
+	}
+	return o.unnamed || slices.ContainsFunc(o.columns, func(name string) bool { return !containsFold(placeholders, name) })
 }

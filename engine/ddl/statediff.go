@@ -46,6 +46,9 @@ func compareState(old, r *Relation, level int) (e Effect, reason string, m Conti
 	before := was.States()
 	after := is.States()
 	sameOptions := old.Options == r.Options && old.Destinations == r.Destinations && old.overrides == r.overrides
+	if feature.At(level).Has(feature.DeclaredCommands) {
+		sameOptions = sameOptions && old.lateOptions == r.lateOptions
+	}
 	sameFrames := func(a, b *plan.Meaning) bool { return !feature.At(level).Has(feature.FrameEdits) || a.SameFrames(b) }
 	hidesFormats := feature.At(level).Has(feature.FormatOptions) && !feature.At(old.Planned).Has(feature.FormatOptions)
 	sameQuery := was.Same(is) && sameFrames(was, is)

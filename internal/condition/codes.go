@@ -15,6 +15,7 @@ const (
 	DatabaseEmptied  Code = "database_emptied"
 	SinkRowsRefused  Code = "sink_rows_refused"
 	SinkRowsSkipped  Code = "sink_rows_skipped"
+	PayloadsDropped  Code = "payloads_dropped"
 	PublishDenied    Code = "publish_denied"
 	AlertTooLarge    Code = "alert_too_large"
 	ReadingsDropped  Code = "readings_dropped"
@@ -129,6 +130,10 @@ var infoByCode = map[Code]Info{
 	SinkRowsSkipped: {Class: Lost, Kind: Event,
 		Meaning: "The MQTT sink skipped rows, because they came faster than it could publish them.",
 		Remedy:  "List fewer `mqtt.tables`, set `mqtt.newest_only`, or use a database or Kafka for every row."},
+	PayloadsDropped: {Class: Lost, Kind: Event,
+		Meaning: "The payloads of several devices share a topic or URL, and some were dropped after a newer one.",
+		Remedy: "Set the table's `mqtt_late` or `endpoint_late` to `'true'` if they are events, or to `'false'` if they " +
+			"are commands for one actuator."},
 	ReadingsDropped: {Class: Lost, Kind: Damage,
 		Meaning: "An agent dropped readings, or a restored backup lacks readings that it had sent.",
 		Remedy:  "`agents$gaps` has the times and reasons. If the spool was full, raise `spool.quota_bytes`."},

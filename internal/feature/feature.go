@@ -375,4 +375,6 @@ const (
 	EndpointCorrections
 	// LastingPeriods exempts the rows for a day or longer from the default retention.
 	LastingPeriods
+	// DeclaredCommands counts an edit that only adds mqtt_late 'false' or endpoint_late 'false' as a change.
+	DeclaredCommands
 )

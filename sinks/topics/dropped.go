@@ -25,6 +25,8 @@ const (
 type drops struct {
 	commands.Dropped
 	staleTopics []staleTopic // the most recent one is last
+	// mayBeEvents is set if several devices share a topic, and the table does not say that their payloads are commands.
+	mayBeEvents bool
 
 	// staleAt and tooOldAt are when a row was last dropped for each reason.
 	staleAt, tooOldAt time.Time
@@ -76,6 +78,7 @@ func (d *droppedRows) add(table string, more drops) {
 	for _, topic := range more.staleTopics {
 		sum.noteStale(topic)
 		sum.staleAt = time.Now()
+		sum.mayBeEvents = more.mayBeEvents
 	}
 	d.byTable[table] = sum
 }
@@ -93,7 +96,13 @@ func (d *droppedRows) conditions(terms Terms) (list []condition.Condition) {
 				terms.MaxAgeOption, sum.TooOld, table))
 		}
 
-		if time.Since(sum.staleAt) < reportDropsFor {
+		isStale := time.Since(sum.staleAt) < reportDropsFor
+		if isStale && sum.mayBeEvents {
+			list = append(list, condition.New(condition.PayloadsDropped, "table "+table, "%d payloads of %s were dropped, "+
+				"because several devices share their %s and it had a newer one, most recently on %s. If they are events, set "+
+				"%s 'true'. If they are commands for one actuator, set it to 'false'",
+				sum.Stale, table, terms.Topic, sum.describeStale(table), terms.LateOption).At(sum.staleAt))
+		} else if isStale {
 			list = append(list, condition.New(condition.SinkAdvice, "", "%d commands of %s were dropped as stale, "+
 				"because their %s had a newer one, most recently on %s. Unless readings were late, check the devices' "+
 				"clocks. To publish every command of the table, set %s 'true'",

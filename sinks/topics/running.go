@@ -21,6 +21,8 @@ type Running struct {
 	byTopic map[*tableTopics]map[string]candidate // for newest
 	related map[*tableTopics][]*tableTopics       // for siblings
 
+	origins map[string]ddl.Origins // by table name
+
 	constantPayload map[string]bool // the tables whose payload is a literal, such as 'ON'
 	retained        map[string]bool // the tables with Options.Retain
 }
@@ -30,10 +32,12 @@ func (s *Tracker) Running() *Running {
 	relations := s.Node.Tables()
 	r := &Running{tracker: s, All: sinks.Tables(relations), dating: map[string]ddl.Dating{},
 		rows: map[string]engine.Changes{}, byTopic: map[*tableTopics]map[string]candidate{},
-		related: map[*tableTopics][]*tableTopics{}, constantPayload: map[string]bool{}, retained: map[string]bool{}}
+		related: map[*tableTopics][]*tableTopics{}, constantPayload: map[string]bool{}, retained: map[string]bool{},
+		origins: map[string]ddl.Origins{}}
 
 	for i := range relations {
 		r.dating[relations[i].Name] = relations[i].Dating
+		r.origins[relations[i].Name] = relations[i].Origins
 		r.constantPayload[relations[i].Name] = relations[i].ConstantPayload
 	}
 	for i := range r.All {

@@ -69,7 +69,8 @@ func (s *Tracker) Write(ctx context.Context, batches []sinks.Batch) (sinks.Refus
 		s.history.loadNewerRows(ctx, d, w.tables.siblings(d), own, batches[0].Index)
 
 		byTable[d.table.Name] = d
-		w.dropped[d.table.Name] = &drops{}
+		w.dropped[d.table.Name] = &drops{
+			mayBeEvents: w.tables.origins[d.table.Name].AreUndeclared(s.terms.LateOption, d.template.Columns)}
 	}
 
 	w.rivals = map[*tableTopics][]*topicOrder{}
