@@ -190,3 +190,19 @@ func TestAWindowThatFitsTheRetentionStaysWithoutANotice(t *testing.T) {
 		t.Errorf("with a longer retention: %s", got)
 	}
 }
+
+func TestLastingRowsOverrideOnlyTheSinksOwnTTL(t *testing.T) {
+	const day = 24 * time.Hour
+	table := busTable("route_load")
+	table.Retention = sinks.Lasting
+	s := &Sink{opt: Options{SchemaOptions: SchemaOptions{Keyspace: "k", Bucket: day, TTL: 90 * day}}}
+
+	for ttl, want := range map[int64]string{7776000: " AND TTL 0", 31536000: ""} {
+		l := layoutOf(&table)
+		s.reconcile(t.Context(), l, existingTable{name: table.Name, ttl: ttl,
+			comment: "signalbox: route_load; bucket=24h0m0s ttl=7776000"})
+		if got := l.usingTTL(); got != want {
+			t.Errorf("with a default TTL of %d s, rows are written with %q, want %q", ttl, got, want)
+		}
+	}
+}
