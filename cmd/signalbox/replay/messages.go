@@ -26,8 +26,7 @@ type messages struct {
 	// leftOut is called at the end of the input, for values that were dropped or corrected in accepted readings.
 	leftOut func(decode.Fault)
 
-	frames [][]byte  // encoded frames that Next has not returned yet
-	last   time.Time // when the newest message was received
+	last time.Time // when the newest message was received
 }
 
 func newMessages(r io.Reader, mappings []decode.Mapping, rows int, refuse func(topic, reason, detail string)) (*messages, error) {
@@ -40,10 +39,9 @@ func newMessages(r io.Reader, mappings []decode.Mapping, rows int, refuse func(t
 	return &messages{next: next, dec: dec, rows: rows, refuse: refuse}, err
 }
 
-// Next returns the next frame, or io.EOF.
-func (m *messages) Next() ([]byte, error) {
+func (m *messages) nextBatch() (frames [][]byte, _ error) {
 	// n counts the readings that this call has decoded. ok is false at the end of the input.
-	for n := 0; len(m.frames) == 0; {
+	for n := 0; len(frames) == 0; {
 		msg, err, ok := m.next()
 		if line := (*recording.LineError)(nil); errors.As(err, &line) {
 			m.refuse(fmt.Sprintf("line %d", line.Line), "malformed", line.Err.Error())
@@ -75,13 +73,13 @@ func (m *messages) Next() ([]byte, error) {
 			}
 			frame, encodeErr := m.enc.Encode(nil, b)
 			err = errors.Join(err, encodeErr)
-			m.frames = append(m.frames, frame)
+			frames = append(frames, frame)
 		}
 
 		switch {
 		case err != nil:
 			return nil, err
-		case !ok && len(m.frames) == 0:
+		case !ok && len(frames) == 0:
 			for _, f := range m.dec.Faults(0) {
 				if !f.Expected() || f.Reason == decode.WrongClock || f.Reason == decode.RepeatedTime {
 					m.leftOut(f)
@@ -90,8 +88,5 @@ func (m *messages) Next() ([]byte, error) {
 			return nil, io.EOF
 		}
 	}
-
-	f := m.frames[0]
-	m.frames = m.frames[1:]
-	return f, nil
+	return frames, nil
 }

@@ -299,3 +299,26 @@ func TestARevisedWindowIsPrintedOnce(t *testing.T) {
 		t.Errorf("with every revision: got %q", rows)
 	}
 }
+
+func TestTwoMappingsOfOneStreamMakeNoReadingLate(t *testing.T) {
+	mapping := func(door string, columns ...decode.Column) decode.Mapping {
+		return decode.Mapping{Topic: door, Format: "json", Stream: "doors", Time: decode.Time{From: "received"}, Columns: columns}
+	}
+	boarded := decode.Column{Name: "n", From: "$.n", Type: "BIGINT"}
+	var messages strings.Builder
+	for minute := range 3 {
+		fmt.Fprintf(&messages, "2026-01-01T06:0%[1]d:00Z front {\"n\":1}\n2026-01-01T06:0%[1]d:07Z rear {\"n\":10}\n", minute)
+	}
+
+	rows, stderr := replay(t, Options{
+		Schema: []File{{Text: "CREATE STREAM doors (time TIMESTAMP, n BIGINT);"}},
+		Query: File{Name: "q.sql", Text: "SELECT sum(n) AS n FROM STREAM doors WATERMARK time DELAY OF INTERVAL 5 SECONDS " +
+			"GROUP BY window(time, '1 minute')"},
+		Mappings: []decode.Mapping{mapping("front", boarded), mapping("rear", boarded)},
+		Inputs:   []string{file(t, "m.txt", []byte(messages.String()))},
+		Format:   "csv", BatchRows: 500,
+	})
+	if !slices.Equal(rows, []string{"11", "11", "11"}) {
+		t.Errorf("%q\n%s", rows, stderr)
+	}
+}

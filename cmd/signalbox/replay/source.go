@@ -106,7 +106,7 @@ func (s *source) open(name string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		s.current = &frameInput{s: s, name: name, file: file, frames: frames, buffers: map[string]*wire.FrameBuffer{}}
+		s.current = &frameInput{s: s, name: name, file: file, frames: recordedFrames{frames}}
 		return nil
 	}
 
@@ -139,7 +139,7 @@ func (s *source) open(name string) error {
 			s.r.leftOut = append(s.r.leftOut, fmt.Sprintf("%s: %s: %s left out or corrected (%s), first: %s",
 				name, f.Stream, countWere(int64(f.Count), "value"), f.Reason, f.Detail))
 		}
-		s.current = &frameInput{s: s, name: name, file: file, frames: frames, buffers: map[string]*wire.FrameBuffer{}}
+		s.current = &frameInput{s: s, name: name, file: file, frames: frames}
 		return nil
 	}
 
@@ -266,50 +266,69 @@ type frameInput struct {
 	s       *source
 	name    string
 	file    io.Closer
-	frames  interface{ Next() ([]byte, error) }
+	frames  frameReader
 	dec     wire.Readings
-	buffers map[string]*wire.FrameBuffer // by stream
-	out     [1]*column.Batch
+	buffers []*wire.FrameBuffer // by position in a batch
+	out     []*column.Batch
 	read    int64 // bytes of the frames read so far
 }
 
+// frameReader yields the frames of one batch at a time, and then io.EOF. They must be applied together, or the watermark
+// of one would make the readings of the next late.
+type frameReader interface {
+	nextBatch() ([][]byte, error)
+}
+
+// recordedFrames is a recording in which each frame is a batch.
+type recordedFrames struct{ *recording.Reader }
+
+func (r recordedFrames) nextBatch() ([][]byte, error) {
+	frame, err := r.Next()
+	return [][]byte{frame}, err
+}
+
 func (f *frameInput) next() ([]*column.Batch, error) {
-	for {
-		frame, err := f.frames.Next()
-
-		if err != nil {
-			if errors.Is(err, io.EOF) {
-				return nil, err
-			}
-			return nil, fmt.Errorf("%s: %w", f.name, err)
+	for f.out = f.out[:0]; len(f.out) == 0; {
+		frames, err := f.frames.nextBatch()
+		if errors.Is(err, io.EOF) {
+			return nil, err
 		}
-		info, err := wire.Info(frame)
+		for i := 0; i < len(frames) && err == nil; i++ {
+			err = f.add(frames[i])
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.name, err)
 		}
-
-		f.read += int64(len(frame))
-		f.s.progress(f.read)
-
-		names, declared := f.s.names[info.Stream]
-		if !declared {
-			f.s.r.refusedLines += int64(info.Rows)
-			f.s.r.report("%s: %d readings refused (unknown_stream): stream %q is not declared", f.name, info.Rows, info.Stream)
-			continue
-		}
-
-		if f.buffers[info.Stream] == nil {
-			f.buffers[info.Stream] = &wire.FrameBuffer{}
-		}
-		b, err := f.dec.Frame(frame, f.buffers[info.Stream], names)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", f.name, err)
-		}
-
-		f.s.r.accepted += int64(b.Len)
-		f.out[0] = b
-		return f.out[:], nil
 	}
+	return f.out, nil
+}
+
+// add appends the readings of a frame to f.out, unless its stream is not declared.
+func (f *frameInput) add(frame []byte) error {
+	info, err := wire.Info(frame)
+	if err != nil {
+		return err
+	}
+	f.read += int64(len(frame))
+	f.s.progress(f.read)
+
+	names, declared := f.s.names[info.Stream]
+	if !declared {
+		f.s.r.refusedLines += int64(info.Rows)
+		f.s.r.report("%s: %d readings refused (unknown_stream): stream %q is not declared", f.name, info.Rows, info.Stream)
+		return nil
+	}
+
+	if len(f.buffers) == len(f.out) {
+		f.buffers = append(f.buffers, &wire.FrameBuffer{})
+	}
+	b, err := f.dec.Frame(frame, f.buffers[len(f.out)], names)
+	if err != nil {
+		return err
+	}
+	f.s.r.accepted += int64(b.Len)
+	f.out = append(f.out, b)
+	return nil
 }
 
 func (f *frameInput) size() int64 { return f.read }
