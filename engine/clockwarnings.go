@@ -8,43 +8,18 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 	"signalbox/internal/lists"
 )
 
-// WarnOfClockTraps warns about uses of now() that silently stop following the time, or misjudge late readings.
-// It includes unchanged tables and rules, so that applying a project again reveals them.
+// WarnOfClockTraps warns about rules with now() that can miss an alert, or misjudge late readings.
+// It includes unchanged rules, so that applying a project again reveals them.
 func (p *Plan) WarnOfClockTraps() {
-	for _, r := range p.Next.Relations {
-		if r.Kind == ddl.KindStreaming {
-			p.Warn(r.Kind, r.Name, frozenSubqueryWarning(r.Query))
-		}
-	}
 	for _, r := range p.Next.Rules {
-		p.Warn(ddl.KindAlert, r.ID(), frozenSubqueryWarning(r.Query))
 		p.Warn(ddl.KindAlert, r.ID(), replacedReadingWarning(r, p.Next))
 		p.Warn(ddl.KindAlert, r.ID(), lateReadingWarning(r, p.Next))
 	}
-}
-
-// frozenSubqueryWarning returns a warning if a stream is joined with a static side that calls now(), and "" otherwise.
-// Such a side is evaluated only when its tables change.
-func frozenSubqueryWarning(q *plan.Query) string {
-	asksTime := func(n plan.Node) bool { return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime) }
-	frozen := func(side plan.Node) bool { return !plan.IsStreaming(side) && plan.Any(side, asksTime) }
-	joinsFrozen := func(n plan.Node) bool {
-		j, ok := n.(*plan.Join)
-		return ok && plan.IsStreaming(j) && (frozen(j.Left) || frozen(j.Right))
-	}
-
-	if _, recomputed := q.Root.(*plan.Recompute); recomputed || !plan.Any(q.Root, joinsFrozen) {
-		return ""
-	}
-	return "now() in a joined subquery, or in a condition on a joined table alone, is evaluated when that table " +
-		"changes, not as time passes; compare with the time of the reading instead, as in " +
-		"JOIN limits l ON l.id = r.id AND r.time BETWEEN l.valid_from AND l.valid_to"
 }
 
 // replacedReadingWarning returns a warning if an unrelated message could keep a rule with now() from firing, and ""

@@ -61,9 +61,9 @@ func TestARuleWithNowFiresOrGetsAWarning(t *testing.T) {
 		{"fridge", "if(door IS NULL, NULL, " + long + ")", false},
 		{"fridge", "now() - time > length(door) * INTERVAL 2 SECONDS", false},
 		{"(SELECT * FROM fridge WHERE door IS NOT NULL) f", "door = 'open' AND " + long, false},
-		{"fridge JOIN " + valid + " l ON l.fridge = id", "light > 0", true},
+		{"fridge JOIN " + valid + " l ON l.fridge = id", "light > 0", false},
 		{"fridge JOIN limits l ON l.fridge = id AND time > l.valid_from", "light > 0", false},
-		{"fridge JOIN limits l ON l.fridge = id AND now() > l.valid_from", "light > 0", true},
+		{"fridge JOIN limits l ON l.fridge = id AND now() > l.valid_from", "light > 0", false},
 	} {
 		warning, fired := fridgeRun(t, c.from, c.condition)
 		if fired == c.trap || (warning != "") != c.trap {

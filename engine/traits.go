@@ -205,6 +205,9 @@ type Traits struct {
 
 	// StateFrom is the event time before which readings no longer affect the state.
 	StateFrom int64
+	// RevisableFrom is the StateFrom that a table with an allowed_lateness and no DELAY will have once it has seen the
+	// readings. It is 0 for a table without an allowed_lateness.
+	RevisableFrom int64
 	// Applies is the event time from which the rows are those of the current queries; 0 means that all rows are.
 	Applies int64
 	// EditedAt is the part of Applies that is due to edits which kept their state.
@@ -265,6 +268,9 @@ func (p *Plan) Traits(table string) Traits {
 		// A reading can affect the state until it is behind both watermarks by the lateness of all these tables.
 		watermark, _ := r.pipe.Watermark()
 		t.StateFrom = max(0, min(watermark, p.next.certified(r))) - lateness
+		if r.Options.AllowedLateness > 0 {
+			t.RevisableFrom = max(0, p.next.certified(r)) - lateness
+		}
 	}
 
 	t.Class = p.next.classes[r]

@@ -345,7 +345,7 @@ func TestCheckSaysWhatApplySays(t *testing.T) {
 			u.fails(line, want, "p.sql:")
 		}
 	}
-	forEver := "CREATE STREAMING TABLE n AS SELECT window.start AS s, count(*) AS n FROM STREAM bus GROUP BY window(time, '1 minute');"
+	forEver := "CREATE STREAMING TABLE n OPTIONS (mode 'complete') AS SELECT window.start AS s, count(*) AS n FROM STREAM bus GROUP BY window(time, '1 minute');"
 	u.write("p.sql", busSchema+forEver)
 	for _, line := range []string{"check p.sql", "apply --dry-run p.sql", "apply p.sql"} {
 		u.runs(line, "its windows are kept for ever", "WATERMARK")

@@ -131,6 +131,10 @@ func (c *Catalog) harmOfUpgrade(first, p *engine.Plan, b *backfill, table string
 	for i := range b.Actions {
 		a := &b.Actions[i]
 		was := first.Traits(a.Name())
+		if hadLateness := first.Next.Find(a.Name()).Options.AllowedLateness > 0; !hadLateness && was.StateFrom <= 0 {
+			was.StateFrom = p.Traits(a.Name()).RevisableFrom // its periods are meant to close from now on
+		}
+
 		// Windows from before the table's own start never had state.
 		isCutShort := a.Since != 0 && (a.Since >= was.Applies || was.EditedAt != 0)
 		switch {

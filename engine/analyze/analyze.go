@@ -20,7 +20,7 @@ import (
 func Query(q *sql.Query, cat Catalog, opt Options) (*plan.Query, error) {
 	a := begin(cat, opt)
 	var out *plan.Query
-	err := expr.Try(func() { out = a.analyze(q) })
+	err := expr.Try(func() { out = a.withClosingPeriods(q, a.analyze(q)) })
 	return out, err
 }
 
@@ -30,7 +30,7 @@ func All(q *sql.Query, cat Catalog, opt Options) (*plan.Query, []error) {
 	a := begin(cat, opt)
 	a.collectErrors = true
 	var out *plan.Query
-	a.succeeds(func() { out = a.analyze(q) })
+	a.succeeds(func() { out = a.withClosingPeriods(q, a.analyze(q)) })
 	if len(a.errs) > 0 {
 		return nil, a.errs
 	}

@@ -36,6 +36,8 @@ type analyzer struct {
 
 	nested nested
 
+	impliesWatermark bool // every stream has a WATERMARK without a delay
+
 	// These fields are only set by AdHoc.
 	dialect   Dialect      // nil for Spark's SQL
 	interrupt func() error // may be nil
@@ -261,6 +263,9 @@ type Options struct {
 	// Observed is set if the watermark is computed from the times in the rows, as in Spark, rather than reported by
 	// agents. Any time may then be the event time.
 	Observed bool
+
+	// ClosesPeriods gives a WATERMARK to a query that groups by periods and has none; see withClosingPeriods.
+	ClosesPeriods bool
 
 	// Level is the feature level at which a continuous query runs. It may rise while the query runs. nil means the
 	// newest level.

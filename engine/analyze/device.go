@@ -8,17 +8,21 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/internal/feature"
 	"signalbox/internal/lists"
 )
+
+// groupColumns are the ordinals of the columns that GROUP BY reads, and of those that it lists as they are.
+type groupColumns struct{ read, listed []int }
 
 // deviceKey returns the columns of a relation that identify a device: the declared key of its stream, or the grouping keys
 // of the aggregation that it comes from. For a stream without a key it guesses one; see assumedKey.
 //
-// time is the ordinal of the time column, and grouped lists the columns of GROUP BY. onlyCounters is set if all
-// time-weighted aggregates of the query are counter functions.
+// time is the ordinal of the time column. onlyCounters is set if all time-weighted aggregates of the query are counter
+// functions.
 //
 // instrument is the column that withInstrument has appended, or -1.
-func (a *analyzer) deviceKey(r *rel, time int, grouped []int, onlyCounters bool) (key []expr.Expr, instrument int) {
+func (a *analyzer) deviceKey(r *rel, time int, groups groupColumns, onlyCounters bool) (key []expr.Expr, instrument int) {
 	instrument = -1
 	from, _ := sourceOf(r.node, time)
 
@@ -43,26 +47,29 @@ func (a *analyzer) deviceKey(r *rel, time int, grouped []int, onlyCounters bool)
 		}
 		if len(by) == 0 || len(by) < len(known.Key) {
 			// No key was declared, or the relation lacks some of its columns.
-			by = a.assumedKey(r, from, grouped)
-		} else if known.Recorded {
-			declared := a.withChannels(r, by, grouped)
+			by = a.assumedKey(r, from, groups.read)
+		} else if known.Recorded || (known.Certified && a.corrects(feature.SeparateSeries)) {
+			declared := a.withChannels(r, by, groups)
 			by = a.withInstrument(r, from, declared, onlyCounters)
 			if len(by) > len(declared) {
 				instrument = by[len(declared)]
 			}
 		}
 	default:
-		by = grouped
+		by = groups.read
 	}
 
 	return lists.Map(by, r.column), instrument
 }
 
 // withChannels extends a key by the GROUP BY columns that may name a part of a device, such as a door with its own
-// counter. Ad hoc queries treat those as separate series in all releases. This is a guess, so it adds a notice.
-func (a *analyzer) withChannels(r *rel, key, grouped []int) []int {
-	for _, g := range grouped {
-		if at := r.attrs[g]; !slices.Contains(key, g) && at.typ.Kind != column.Boolean && !namesChangingValue(at.name) {
+// counter. This is a guess, so it adds a notice.
+func (a *analyzer) withChannels(r *rel, key []int, groups groupColumns) []int {
+	for _, g := range groups.read {
+		// A number from which a group is computed, as in floor(speed / 10), is a measurement.
+		at := r.attrs[g]
+		isName := at.typ.Kind == column.String || (at.typ.Kind.IsIntegral() && slices.Contains(groups.listed, g))
+		if isName && !slices.Contains(key, g) && !namesChangingValue(at.name) {
 			key = append(key, g)
 			a.notices = append(a.notices, fmt.Sprintf("Each %[1]s of a device counts as a series of its own, so totals are "+
 				"too high if a device returns to an earlier %[1]s. If it can, group by a subquery's %[1]s AS %[1]s_state; "+
@@ -100,10 +107,7 @@ func (a *analyzer) withInstrument(r *rel, from *plan.Scan, key []int, onlyCounte
 		case !isName:
 			// The column has a type that cannot hold a name or an ID.
 		case isFirst && (subject == "meter" || (subject == "sensor" && onlyCounters)):
-			a.notices = append(a.notices, fmt.Sprintf("Each %[1]s counts as a series of its own, although the key of %[2]s "+
-				"lacks it. Where a key has only one %[1]s, readings without one count for it if they fit its counter. "+
-				"To keep them all apart, add %[1]s to the key; to keep none apart, read %[2]s through a subquery without %[1]s",
-				at.name, from.Table))
+			a.notices = append(a.notices, instrumentNotice(at.name, from))
 			return append(key, i)
 		case isFirst || isInstrument:
 			a.notices = append(a.notices, fmt.Sprintf("Readings with different values of %[1]s count as one series, "+
@@ -113,6 +117,18 @@ func (a *analyzer) withInstrument(r *rel, from *plan.Scan, key []int, onlyCounte
 		}
 	}
 	return key
+}
+
+// instrumentNotice says that a column outside the key separates series. Only an ad hoc query can look ahead to see where
+// the readings without a value there belong; see plan.Analytic.OptionalLastKey.
+func instrumentNotice(name string, from *plan.Scan) string {
+	unnamed := "Where a key has only one %[1]s, readings without one count for it if they fit its counter"
+	if from.Stream {
+		unnamed = "Readings without a %[1]s are one more series"
+	}
+	return fmt.Sprintf("Each %[1]s counts as a series of its own, although the key of %[2]s lacks it. "+unnamed+". "+
+		"To keep them all apart, add %[1]s to the key; to keep none apart, read %[2]s through a subquery without %[1]s",
+		name, from.Table)
 }
 
 // sourceOf traces column i of n down to the Scan or Aggregate that it comes from, and returns its ordinal there. from

@@ -102,6 +102,9 @@ func (a *analyzer) table(t *sql.Table, sc scope) *rel {
 	for i := range r.attrs {
 		r.attrs[i].optional = found.OptionalFrom > 0 && i >= found.OptionalFrom
 	}
+	if n.Stream && a.impliesWatermark {
+		r = a.watermark(r, sc, impliedWatermark(n, t.Pos))
+	}
 	return a.decorate(r, sc, t.Watermark, t.Dedup, t.Alias)
 }
 

@@ -279,7 +279,7 @@ func (b *binder) timeAndKey() (time, key string) {
 
 	// Use a copy of the analyzer, so that guessing a key adds no note to the query.
 	probe := *b.a
-	if by, _ := probe.deviceKey(rel, at, nil, false); len(by) > 0 {
+	if by, _ := probe.deviceKey(rel, at, groupColumns{}, false); len(by) > 0 {
 		names := make([]string, len(by))
 		for i, c := range by {
 			o, _ := expr.ColumnOrdinal(c)

@@ -99,7 +99,8 @@ func (p *spanPlan) cutSpans(r *rel) *rel {
 	onlyCounters := !slices.ContainsFunc(p.calls, func(c *sql.Call) bool { return !isCounter(c) })
 	device, instrument := p.a.deviceKey(r, time, x.grouped, onlyCounters)
 	n := &plan.Analytic{Input: b.rel.node, Partition: device, Order: []plan.SortKey{{Expr: at, NullsFirst: true}}}
-	n.OptionalLastKey = instrument >= 0 && !slices.Contains(x.carried, instrument) // unless the query groups or filters by it
+	isIgnored := instrument >= 0 && !slices.Contains(x.carried, instrument) // the query neither groups nor filters by it
+	n.OptionalLastKey = isIgnored && !plan.IsStreaming(n)
 	x.carried = slices.DeleteFunc(x.carried, func(i int) bool {
 		return slices.ContainsFunc(n.Partition, func(k expr.Expr) bool { return k.String() == r.column(i).String() })
 	})
@@ -199,8 +200,8 @@ type spanCutter struct {
 	steps   []expr.Step // the times at which spans are cut
 	session bool        // GROUP BY has session_window, so spans are not cut
 
-	// grouped lists the carried columns that GROUP BY reads.
-	grouped []int
+	// grouped has the carried columns of GROUP BY.
+	grouped groupColumns
 	// carried lists the columns that a part takes from the earlier reading.
 	carried []int
 	// timeColumns maps each column that a sub-query computed from the time to its expression, which is evaluated again for
@@ -231,6 +232,9 @@ func (x *spanCutter) inspect(e sql.Expr, group bool) {
 	if bound, err := probe.try(e); err == nil && probe.rel.width() == x.b.rel.width() {
 		for _, c := range expr.Columns(nil, bound) {
 			x.addColumn(c, group)
+		}
+		if c, plain := expr.ColumnOrdinal(bound); plain && group {
+			x.grouped.listed = append(x.grouped.listed, c)
 		}
 		x.steps = append(x.steps, expr.Steps(x.inlineTimeColumns(bound), x.b.rel.column(x.time))...)
 		return
@@ -275,7 +279,7 @@ func (x *spanCutter) addColumn(i int, group bool) {
 	if plan.IsWindow(x.b.rel.attrs[i].typ) {
 		x.refuseWindow(i)
 	} else if group {
-		x.grouped = append(x.grouped, i)
+		x.grouped.read = append(x.grouped.read, i)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/feature"
 )
 
 // watermarkDelay converts the delay of a watermark to µs. A month counts as 31 days, as in Spark.
@@ -68,6 +69,52 @@ func (a *analyzer) watermark(r *rel, sc scope, w *sql.Watermark) *rel {
 	a.mark(n, w.Pos)
 	a.checkCertified(n, w)
 	return out
+}
+
+// withClosingPeriods returns written, the plan of q, unless that keeps a group for every period for ever. Such a query is
+// planned again as if its stream had a WATERMARK without a delay. It stays in update mode, and so emits the same rows.
+func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Query {
+	applies := written != nil && a.opt.ClosesPeriods && a.declared().Has(feature.ImpliedWatermarks)
+	if !applies || plan.KeptForEver(written.Root, 0) == "" || !canTakeWatermark(written) {
+		return written
+	}
+
+	again := begin(a.cat, a.opt)
+	again.opt.Mode = plan.Update
+	again.impliesWatermark = true
+	var closing *plan.Query
+	if expr.Try(func() { closing = again.analyze(q) }) != nil || plan.KeptForEver(closing.Root, 0) != "" {
+		return written
+	}
+	return closing
+}
+
+// canTakeWatermark reports whether a query in update mode aggregates one stream without a WATERMARK, and needs no group
+// again after its period has ended.
+func canTakeWatermark(q *plan.Query) bool {
+	streams := 0
+	for n := range plan.All(q.Root) {
+		switch n := n.(type) {
+		case *plan.Watermark, *plan.Recompute:
+			return false
+		case *plan.Filter:
+			if n.Fades {
+				return false
+			}
+		case *plan.Scan:
+			if n.Stream && (n.Live || n.Out.Time < 0) {
+				return false
+			} else if n.Stream {
+				streams++
+			}
+		}
+	}
+	return q.Mode == plan.Update && streams == 1
+}
+
+func impliedWatermark(n *plan.Scan, pos sql.Pos) *sql.Watermark {
+	time := &sql.Ident{Pos: pos, Parts: []string{n.Out.Fields[n.Out.Time].Name}}
+	return &sql.Watermark{Pos: pos, Expr: time, Delay: &sql.Interval{Pos: pos}}
 }
 
 func eventTimeType(t column.Type) bool { return t.Kind == column.Timestamp || plan.IsWindow(t) }

@@ -149,6 +149,9 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 		Now:      was.Now,
 		Observed: s.NullTimes,
 		Text:     st.QueryText,
+
+		// Without any lateness, as in a replay, closed periods would lose readings.
+		ClosesPeriods: opts.StateTTL == 0 && (s.Lateness > 0 || declaresLateness(st)),
 	})
 	switch {
 	case len(errs) > 0:
@@ -207,11 +210,10 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 // snapshot, and then the table's option. Otherwise it returns the engine's default, if late readings can revise the
 // query.
 func (s *State) lateness(st *sql.CreateStreamingTable, q *plan.Query, opts plan.Options, was *Relation) int64 {
-	hasOption := slices.ContainsFunc(st.Options, func(o sql.Option) bool { return o.Key == "allowed_lateness" })
 	switch {
 	case was.Options.AllowedLateness != undecided:
 		return was.Options.AllowedLateness
-	case hasOption || !stream.Revises(q, *s.Level):
+	case declaresLateness(st) || !stream.Revises(q, *s.Level):
 		return opts.AllowedLateness
 	}
 
@@ -219,6 +221,10 @@ func (s *State) lateness(st *sql.CreateStreamingTable, q *plan.Query, opts plan.
 		return max(s.Lateness, waitLateness(q.Root, was.Planned))
 	}
 	return s.Lateness
+}
+
+func declaresLateness(st *sql.CreateStreamingTable) bool {
+	return slices.ContainsFunc(st.Options, func(o sql.Option) bool { return o.Key == "allowed_lateness" })
 }
 
 // waitLateness returns the default allowed_lateness (µs) of a table whose rows wait for later readings. A device may be

@@ -579,7 +579,8 @@ func (p *planner) buildStreamingTable(old *Relation, st sql.Statement) (*Relatio
 		return nil, []error{err}
 	}
 
-	s.Warning = cmp.Or(r.Suspended, strings.Join(r.Query.Notes, "; "), plan.KeptForEver(r.Query.Root, r.Options.StateTTL), risk)
+	notes := strings.Join(slices.Concat(r.Query.Notes, r.Query.Notices), "; ")
+	s.Warning = cmp.Or(r.Suspended, notes, plan.KeptForEver(r.Query.Root, r.Options.StateTTL), risk)
 	p.warnOfProperties(r, &s)
 
 	// A table that is planned again only because of its inputs gets no step, unless it changes.

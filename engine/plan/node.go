@@ -387,7 +387,7 @@ type Query struct {
 	SQL       string
 	Clock     *expr.Clock // what current_timestamp() reads in a continuous query, nil without one
 	Notes     []string    // assumptions and pitfalls that the analyser found, and what to write instead
-	Notices   []string    // warnings for the reader of an ad hoc query's result
+	Notices   []string    // warnings for whoever declares the query, or reads its ad hoc result
 }
 
 // Options are the options of a streaming table (CREATE STREAMING TABLE … OPTIONS).

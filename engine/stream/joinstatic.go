@@ -72,7 +72,7 @@ func (*staticJoinOp) traits() traits { return rowByRow() }
 
 func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, error) {
 	o := &staticJoinOp{p: p, node: n, kind: n.Kind, keys: n.LeftKeys, inKey: len(n.LeftKeys)}
-	o.right = lookup{p: p, spec: joinside.Of(n)}
+	o.right = newLookup(p, joinside.Of(n))
 
 	if plan.IsStreaming(n.Right) {
 		o.swapped = true

@@ -1,7 +1,10 @@
 package stream
 
 import (
+	"slices"
+
 	"signalbox/engine/expr"
+	"signalbox/engine/plan"
 	"signalbox/engine/plan/joinside"
 	"signalbox/internal/feature"
 )
@@ -17,10 +20,20 @@ type lookup struct {
 	version                        uint64
 	indexed, costlyKeys, corrected bool
 
+	// asksTime is set if the side reads now(). builtAt is the value that it had.
+	asksTime bool
+	builtAt  int64
+
 	ctx expr.Context
 }
 
-// refresh replaces the side if the tables or the features have changed. It prefers a side that the engine has prepared.
+func newLookup(p *Pipeline, spec joinside.Spec) lookup {
+	asksTime := func(n plan.Node) bool { return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime) }
+	return lookup{p: p, spec: spec, asksTime: plan.Any(spec.Node, asksTime) || slices.ContainsFunc(spec.Exprs(), expr.AsksTime)}
+}
+
+// refresh replaces the side if the tables, the features or the time that it reads have changed. It prefers a side that
+// the engine has prepared.
 func (l *lookup) refresh() {
 	opt := &l.p.opt
 	version := opt.StaticVersion(l.spec.Node)
@@ -29,10 +42,12 @@ func (l *lookup) refresh() {
 	costlyKeys := features.Has(feature.CostlyJoinKeys)
 	corrected := features.Has(feature.CorrectedFunctions)
 	sameFeatures := indexed == l.indexed && costlyKeys == l.costlyKeys && corrected == l.corrected
-	if l.Side != nil && version == l.version && sameFeatures {
+	isStale := l.asksTime && l.builtAt != l.p.now && features.Has(feature.ClockedJoins)
+	if l.Side != nil && version == l.version && sameFeatures && !isStale {
 		return
 	}
 
+	l.builtAt = l.p.now
 	l.version = version
 	l.indexed = indexed
 	l.costlyKeys = costlyKeys

@@ -377,4 +377,10 @@ const (
 	LastingPeriods
 	// DeclaredCommands counts an edit that only adds mqtt_late 'false' or endpoint_late 'false' as a change.
 	DeclaredCommands
+	// SeparateSeries lets time-weighted aggregates tell the series of a device apart as they do in ad hoc queries.
+	SeparateSeries
+	// ClockedJoins evaluates the static side of a join again for each log entry if it reads now().
+	ClockedJoins
+	// ImpliedWatermarks gives a WATERMARK to a table that groups by periods and has none.
+	ImpliedWatermarks
 )

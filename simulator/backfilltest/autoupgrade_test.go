@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"signalbox/core/fsm"
 	"signalbox/engine"
@@ -268,4 +269,33 @@ func TestAnUpgradeKeepsOlderRowsWithoutATimeThatJoinTotals(t *testing.T) {
 	want := s.storedRowsOf("x")
 	s.upgradeAll()
 	sameRows(t, "after the upgrade", s.storedRowsOf("x"), want)
+}
+
+func TestPeriodsWithoutAWatermarkCloseAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	run := func(level int, period string, keep int) *site {
+		s := newEmptySite(t, level, 1, func(o *engine.Options) { o.DefaultLateness = time.Minute.Microseconds() })
+		s.begin()
+		s.edit("CREATE STREAMING TABLE x AS SELECT date_trunc('"+period+"', time) AS period, bus, sum(passengers) AS p "+
+			"FROM STREAM bus GROUP BY 1, 2", "")
+		if s.run(600 - keep); keep < 600 {
+			s.expireHistory()
+		}
+		return s.run(keep)
+	}
+
+	for _, c := range []struct {
+		period string
+		keep   int
+		waits  bool // for a period that history covers
+	}{{"MINUTE", 600, false}, {"MINUTE", 300, false}, {"DAY", 300, true}} {
+		s, want := run(feature.ImpliedWatermarks.Level()-1, c.period, c.keep), run(engine.Level, c.period, c.keep)
+		s.level = engine.Level
+		s.add(fsm.RaiseItem(s.level))
+		s.UpgradeTables(t.Context())
+		if left := s.UpgradeConditions(); (left != nil) != c.waits {
+			t.Errorf("%v: the conditions are %v", c, left)
+		}
+		sameRows(t, fmt.Sprint(c), s.run(90).storedRowsOf("x"), want.run(90).storedRowsOf("x"))
+	}
 }

@@ -1,0 +1,167 @@
+package engine_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
+)
+
+// These tests check that a streaming table has the rows that its query would have over the same readings.
+
+const (
+	meterStream = `CREATE STREAM s (time TIMESTAMP, house STRING, meter STRING, circuit STRING, tariff STRING, amps INT, kwh DOUBLE)
+		OPTIONS (key 'house');`
+	meterStart = 1_800_000_000_000_000 // a whole hour
+	meterHour  = 3600_000_000
+)
+
+// meterSite is an engine with the options of a node, and the rows that its sinks have.
+type meterSite struct {
+	t *testing.T
+	*engine.Engine
+	opt    engine.Options
+	index  uint64
+	stored map[engine.RowID]string
+}
+
+func newMeterSite(t *testing.T, script string, tune func(*engine.Options)) *meterSite {
+	opt := engine.DefaultOptions()
+	opt.DefaultLateness = 24 * meterHour
+	if tune != nil {
+		tune(&opt)
+	}
+	return &meterSite{t: t, Engine: scripted(t, opt, meterStream+script), opt: opt, index: 1, stored: map[engine.RowID]string{}}
+}
+
+type meterReading struct {
+	meter, circuit, tariff string
+	amps                   int64
+	kwh                    float64
+}
+
+// send applies an entry with one reading of that time.
+func (s *meterSite) send(at int64, r meterReading) {
+	rows := column.NewBatch(s.Schema("s"), 1)
+	rows.AppendRow(column.I64(at), column.Str("h"), column.Str(r.meter), column.Str(r.circuit), column.Str(r.tariff),
+		column.I64(r.amps), column.F64(r.kwh))
+
+	s.index++
+	out := apply(s.t, s.Engine, &engine.Input{Index: s.index, Time: at, Clock: at, Batches: []engine.StreamBatch{{Stream: "s", Rows: rows}}})
+	if len(out.Late)+len(out.Rejected) > 0 {
+		s.t.Fatal(lines(out))
+	}
+	for _, c := range out.Changes {
+		for i, id := range c.IDs {
+			if s.stored[id] = rowText(c.Rows, i); c.IsDeleted(i) {
+				delete(s.stored, id)
+			}
+		}
+	}
+}
+
+func (s *meterSite) rows() string { return strings.Join(slices.Sorted(maps.Values(s.stored)), " ") }
+
+func TestATableSeparatesSeriesAsAQueryDoes(t *testing.T) {
+	// Two meters, two circuits of one meter, and one counter whose tariff and current change.
+	meters := func(i int64) meterReading {
+		return meterReading{meter: fmt.Sprint("m", i%2), kwh: float64(i/2 + 5000*(i%2))}
+	}
+	circuits := func(i int64) meterReading {
+		return meterReading{circuit: fmt.Sprint("c", i%2), kwh: float64(i/2 + 5000*(i%2))}
+	}
+	single := func(i int64) meterReading {
+		return meterReading{tariff: fmt.Sprint("t", i%2), amps: 10 * (i % 2), kwh: float64(i)}
+	}
+
+	for _, c := range []struct {
+		group   string
+		reading func(i int64) meterReading
+		want    string
+	}{
+		{"meter", meters, "m0,2 m1,2"},
+		{"house", meters, "h,4"},
+		{"circuit", circuits, "c0,2 c1,2"},
+		{"tariff", single, "t0,3 t1,2"},
+		{"amps DIV 10", single, "0,3 1,2"},
+	} {
+		query := "SELECT " + c.group + " AS g, counter_increase(kwh, time) AS used FROM STREAM s GROUP BY 1"
+		s := newMeterSite(t, "CREATE STREAMING TABLE x AS "+query, nil)
+		for i := range int64(6) {
+			s.send(meterStart+i*1e6, c.reading(i))
+		}
+		if got := s.rows(); got != c.want {
+			t.Errorf("by %s: %s, want %s", c.group, got, c.want)
+		}
+	}
+}
+
+func TestThePlanSaysWhichColumnsSeparateSeries(t *testing.T) {
+	const table = "CREATE STREAMING TABLE x AS SELECT circuit, counter_increase(kwh, time) AS used FROM STREAM s GROUP BY 1"
+	p, err := newMeterSite(t, "", nil).Plan(ddl.Change{SQL: []ddl.File{{Text: table}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warning := p.Step(ddl.KindStreaming, "x").Warning; !strings.Contains(warning, "Each circuit of a device counts as a series") {
+		t.Errorf("the warning is %q", warning)
+	}
+}
+
+func TestNowInAJoinIsTheTimeOfEachReading(t *testing.T) {
+	const current = "since <= now() AND now() < until"
+	for _, query := range []string{
+		"SELECT kwh, cents FROM STREAM s JOIN prices ON " + current,
+		"SELECT kwh, cents FROM STREAM s LEFT JOIN (SELECT * FROM prices WHERE " + current + ") p ON p.house = s.house",
+		"SELECT kwh, (SELECT max(cents) FROM prices WHERE " + current + ") AS cents FROM STREAM s",
+	} {
+		s := newMeterSite(t, "CREATE TABLE prices (house STRING, since TIMESTAMP, until TIMESTAMP, cents BIGINT);"+
+			"CREATE STREAMING TABLE x AS "+query, nil)
+		prices := column.NewBatch(s.Schema("prices"), 3)
+		for i := range int64(3) {
+			prices.AppendRow(column.Str("h"), column.I64(meterStart+i*meterHour), column.I64(meterStart+(i+1)*meterHour), column.I64(10*(i+1)))
+		}
+		loadTable(t, s.Engine, "prices", prices)
+
+		for i, at := range []int64{0, meterHour - 1, meterHour, 2 * meterHour} {
+			s.send(meterStart+at, meterReading{kwh: float64(i)})
+		}
+		if got, want := s.rows(), "0,10 1,10 2,20 3,30"; got != want {
+			t.Errorf("%s: %s, want %s", query, got, want)
+		}
+	}
+}
+
+// The reference has room for all groups, and keeps them for ever.
+func TestPeriodsCloseWithoutAWatermark(t *testing.T) {
+	for _, query := range []string{
+		"SELECT date_trunc('HOUR', time) AS hour, house, sum(kwh) AS kwh FROM STREAM s GROUP BY 1, 2",
+		"SELECT window.start AS hour, sum(kwh) AS kwh FROM STREAM s GROUP BY window(time, '1 hour') HAVING sum(kwh) < 300",
+		"SELECT hour, count(*) AS n FROM (SELECT time_bucket(INTERVAL 1 HOUR, time) AS hour FROM STREAM s) GROUP BY ALL",
+	} {
+		script := "CREATE STREAMING TABLE x AS " + query
+		s := newMeterSite(t, script, func(o *engine.Options) { o.MaxKeys = 50 })
+		reference := newMeterSite(t, script, func(o *engine.Options) { o.Level = feature.ImpliedWatermarks.Level() - 1 })
+
+		for i := range int64(400) {
+			at := meterStart + i*meterHour/2
+			if i%7 == 6 {
+				at -= 3 * meterHour
+			}
+			for _, site := range []*meterSite{s, reference} {
+				site.send(at, meterReading{kwh: float64(i)})
+			}
+			if s.rows() != reference.rows() {
+				t.Fatalf("%s, after reading %d:\n%s, want\n%s", query, i, s.rows(), reference.rows())
+			}
+			if i%100 == 0 {
+				s.Engine = throughSnapshot(t, s.Engine, s.opt)
+			}
+		}
+	}
+}
