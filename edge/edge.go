@@ -100,7 +100,7 @@ func New(cfg Config, opt Options) (*Agent, error) {
 // newAgent wires the parts. It opens nothing.
 func newAgent(cfg Config, opt Options) *Agent {
 	a := &Agent{hold: opt.Hold, publishersWait: opt.PublishersWait}
-	a.env = env{cfg: cfg, log: cmp.Or(opt.Logger, slog.Default()), clock: newClock(opt.Clock),
+	a.env = env{cfg: cfg, log: cmp.Or(opt.Logger, slog.Default()), clock: newClock(opt.Clock), openDir: spool.Dir,
 		events: make(chan func(), eventQueue), stopped: make(chan struct{})}
 	a.conditions.unsaved = make(chan json.RawMessage, 1)
 
@@ -145,7 +145,7 @@ func resolveIdentity(cfg *Config) error {
 
 // open opens the spool, the sources, the credentials and the HTTP listener. It starts no connection to the core.
 func (a *Agent) open(opt Options) error {
-	fs, err := spool.Dir(filepath.Join(a.cfg.DataDir, "spool"))
+	fs, err := a.openDir(filepath.Join(a.cfg.DataDir, "spool"))
 	if err != nil {
 		return err
 	}

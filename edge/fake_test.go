@@ -117,7 +117,7 @@ func (c *fakeCore) handle(m wire.Message, coder *wire.Coder) wire.Message {
 				return out
 			}
 		}
-		prev, before, had := c.hashes, c.epoch, c.applied
+		prev, before, had := c.hashes[max(0, len(c.hashes)-wire.MaxHashes):], c.epoch, c.applied
 		if c.epoch == 0 || m.Install != c.install || m.NextSeq <= c.applied {
 			c.epoch++
 			c.applied, c.hashes, c.install = 0, nil, m.Install

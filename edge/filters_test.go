@@ -12,7 +12,6 @@ import (
 
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
-	"signalbox/edge/source"
 	"signalbox/edge/source/mqtt"
 )
 
@@ -24,7 +23,7 @@ func TestSwitchingBehindALongQueueCountsOnce(t *testing.T) {
 	var seconds atomic.Int64
 	s, err := mqtt.New(cfg, []string{"bus/+"}, func() time.Time { return time.Unix(seconds.Load(), 0) }, newRand())
 	if err == nil {
-		err = s.Remember(filepath.Join(t.TempDir(), "receipts"), func(source.Place) bool { return true })
+		err = s.Remember(filepath.Join(t.TempDir(), "receipts"), mqtt.ReceiptStore{})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -24,7 +24,8 @@ type env struct {
 	cfg     Config
 	log     *slog.Logger
 	spool   *spool.Spool
-	reducer *reducer // nil if the agent has never had SQL
+	openDir func(path string) (spool.FS, error) // spool.Dir, except in tests of power cuts
+	reducer *reducer                            // nil if the agent has never had SQL
 	clock   clock
 	encoder wire.Encoder
 	events  chan func()

@@ -6,7 +6,6 @@ import (
 
 	"signalbox/edge/reduce"
 	"signalbox/edge/session"
-	"signalbox/edge/source"
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
 )
@@ -31,7 +30,7 @@ func (in *intake) persist(g *group) {
 	data := spool.Data{Readings: g.part.rows, Received: g.part.received, MinTime: g.part.oldest, Payload: g.part.payload}
 	if len(g.rest) == 0 && len(g.msgs) > 0 { // only the last record of a group has these
 		data.Positions = in.positions(g.msgs)
-		data.Before = func(number uint64) { in.source.Receipt(g.msgs, source.Place{Number: number}) }
+		data.Receipts = in.receipts(g.msgs)
 	}
 	if len(g.rest) == 0 && g.tentative != nil {
 		data.Positions = append(data.Positions, reduce.Confirmation(g.tentative.Number))
@@ -126,8 +125,7 @@ func (in *intake) sealGroup(g *group) bool {
 	}
 
 	in.beginWrite(g)
-	s := &spool.Sealed{Readings: g.part.rows, Positions: in.positions(g.msgs)}
-	s.Before = func() { in.source.Receipt(g.msgs, source.Place{Epoch: s.Epoch, Seq: s.Seq}) }
+	s := &spool.Sealed{Readings: g.part.rows, Positions: in.positions(g.msgs), Receipts: in.receipts(g.msgs)}
 
 	body := wire.Batch{Lane: wire.Live, Received: g.part.received, Frames: fs}
 	body.Frontiers, _ = in.batcher.certify(g, false, session.Silence{})

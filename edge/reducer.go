@@ -104,11 +104,11 @@ func (a *Agent) useProgram(p *reducesql.Program) error {
 }
 
 func (a *Agent) openReducer(p *reducesql.Program) error {
-	fs, err := spool.Dir(reduceDir(a.cfg.DataDir))
+	fs, err := a.openDir(reduceDir(a.cfg.DataDir))
 	if err != nil {
 		return err
 	}
-	parent, err := spool.Dir(filepath.Dir(reduceDir(a.cfg.DataDir)))
+	parent, err := a.openDir(filepath.Dir(reduceDir(a.cfg.DataDir)))
 	if err == nil {
 		err = parent.SyncDir()
 	}

@@ -1,12 +1,10 @@
 package edge
 
 import (
-	"math"
 	"slices"
 	"time"
 
 	"signalbox/edge/reduce"
-	"signalbox/edge/source"
 	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
@@ -16,9 +14,6 @@ import (
 // (see reducer.go). A group of messages may also have readings for the core, which go to the spool. That takes two
 // writes, so the entry, which is written first, is tentative until the group's last spool record confirms it. Samples
 // are withheld if the core gets only the rows that the SQL computes from them.
-
-// journalEpoch marks a source.Place whose Seq is an entry of the reducer's journal.
-const journalEpoch = math.MaxUint64
 
 // entryAt returns a journal entry without samples, which says how far the sources have been read at a time.
 func (in *intake) entryAt(at time.Time) *reduce.Entry {
@@ -59,7 +54,7 @@ func (in *intake) persistSamples(g *group) bool {
 	}
 	if len(g.msgs) > 0 && !e.Tentative {
 		e.Positions = in.positions(g.msgs)
-		in.source.Receipt(g.msgs, source.Place{Epoch: journalEpoch, Seq: r.last + 1})
+		e.Receipts = in.receipts(g.msgs)
 	}
 
 	r.samples += uint64(e.Samples)

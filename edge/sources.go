@@ -76,6 +76,14 @@ func (in *intake) positions(msgs []source.Message) []source.Position {
 	return list
 }
 
+// receipts returns the receipts of a group of messages, if they come from the MQTT broker.
+func (in *intake) receipts(msgs []source.Message) []byte {
+	if in.configOf(&msgs[0]) != nil {
+		return nil
+	}
+	return in.broker.Receipts(msgs)
+}
+
 // sourceStatus returns the status of a source with its lag.
 func sourceStatus(src source.Source) source.Status {
 	status := src.Status()
@@ -100,21 +108,20 @@ func (in *intake) openBroker() (source.Source, error) {
 		src.MaxPayload = decode.MaxPayloadBytes // max_bytes may rise while the connection stands
 	}
 
-	// After a restart, the broker redelivers unacknowledged messages. The source skips those whose receipt names a
-	// journal entry, record or batch that has reached the disk.
-	st := in.spool.State()
-	number := in.spool.NextNumber()
-	err = src.Remember(filepath.Join(in.cfg.DataDir, "receipts"), func(p source.Place) bool {
-		if p.Epoch == journalEpoch {
-			return in.reducer != nil && p.Seq <= in.reducer.last
-		}
-		if p.Seq == 0 {
-			return p.Number < number
-		}
-		return p.Epoch < st.Epoch || (p.Epoch == st.Epoch && p.Seq < st.NextSeq)
-	})
 	in.broker = src
-	return src, err
+	return src, src.Remember(filepath.Join(in.cfg.DataDir, "receipts"), in.receiptStore())
+}
+
+// receiptStore returns the receipts that earlier processes have stored with their readings and samples.
+func (in *intake) receiptStore() mqtt.ReceiptStore {
+	state := in.spool.State()
+	store := mqtt.ReceiptStore{Logs: [][]byte{in.spool.Receipts()}, Add: in.spool.AddReceipts,
+		End: mqtt.StoredEnd{NextRecord: in.spool.NextNumber(), Epoch: state.Epoch, NextSeq: state.NextSeq}}
+	if in.reducer != nil {
+		store.Logs = append(store.Logs, in.reducer.store.Receipts())
+		store.End.LastEntry = in.reducer.last
+	}
+	return store
 }
 
 // brokerSeen is called on the MQTT source's goroutine when it has subscribed, or with an error when the broker is

@@ -35,8 +35,6 @@ func (s *memorySource) Ready() <-chan struct{}        { return s.ready }
 
 func (s *memorySource) Positions([]source.Message) []source.Position { return nil }
 
-func (s *memorySource) Receipt([]source.Message, source.Place) {}
-
 func (s *memorySource) signal() {
 	select {
 	case s.ready <- struct{}{}:

@@ -30,6 +30,7 @@ type Entry struct {
 	Frames    [][]byte
 	Note      []byte          // an encoded timeline.Note, if the times are provisional
 	Positions spool.Positions // the positions of the source after these samples
+	Receipts  []byte          // see spool.ReceiptLog; the first entry of a segment also has the earlier ones
 
 	// Tentative says that the same messages also gave readings for the spool. The entry takes effect only once those
 	// are durable. See Reducer.Confirm.
@@ -48,13 +49,22 @@ func (e *Entry) Fields(f *wire.Fields) {
 	wire.List(f, &e.Limits, math.MaxInt, "limits", func(limit *int64) { f.Int(limit) })
 	wire.List(f, &e.Frames, math.MaxInt, "frames", f.Bytes)
 	f.Bytes(&e.Note)
-	e.Positions.Fields(f)
+	e.positionFields(f)
 	f.Bool(&e.Tentative)
 	if f.More(e.Setting != nil) {
 		if e.Setting == nil {
 			e.Setting = &wire.Reduce{}
 		}
 		settingFields(f, e.Setting)
+	}
+}
+
+// positionFields passes the positions, and the receipts among them.
+func (e *Entry) positionFields(f *wire.Fields) {
+	stored := e.Positions.WithReceipts(e.Receipts)
+	stored.Fields(f)
+	if f.Reading() {
+		e.Positions, e.Receipts = stored.CutReceipts()
 	}
 }
 

@@ -33,6 +33,9 @@ type journal struct {
 	segmentBytes int64
 	beforeRotate func() error
 
+	// receipts belongs to the goroutine that appends. The last segment has all of them.
+	receipts spool.ReceiptLog
+
 	writing sync.Mutex // held during I/O on file
 	file    spool.File // the last segment, or nil if there is none
 
@@ -74,6 +77,9 @@ func (j *journal) open(confirmed uint64) (recent []*Entry, err error) {
 
 	for len(recent) == 0 && len(j.segments) > 0 && err == nil {
 		recent, err = j.repairLast(confirmed)
+	}
+	for _, e := range recent {
+		j.receipts.Add(e.Receipts)
 	}
 	if n := len(recent); n > 0 {
 		j.resume(recent[n-1].Number, recent[n-1].before+uint64(recent[n-1].Samples))
@@ -131,10 +137,17 @@ func (j *journal) append(e *Entry) error {
 	}
 
 	e.before = end.samples
-	b := frame(e)
+	stored := *e
+	if last.size == 0 {
+		stored.Receipts = append(j.receipts.All(), e.Receipts...)
+	}
+	stored.Receipts = j.receipts.Newest(stored.Receipts)
+
+	b := frame(&stored)
 	if _, err := j.file.WriteAt(b, last.size); err != nil {
 		return err
 	}
+	j.receipts.Add(e.Receipts)
 
 	j.mu.Lock()
 	defer j.mu.Unlock()

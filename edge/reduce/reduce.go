@@ -84,6 +84,7 @@ func Open(opt Options) (r *Reducer, newest *Entry, err error) {
 	r = &Reducer{opt: opt}
 	r.journal.fs = opt.FS
 	r.journal.segmentBytes = min(maxSegmentBytes, opt.QuotaBytes/segmentsPerQuota)
+	r.journal.receipts.Limit = min(opt.Spool.ReceiptLimit(), int(r.journal.segmentBytes/8))
 	// Storing the pending positions before each new segment lets Open get by with reading the last one.
 	r.journal.beforeRotate = func() error { return opt.Spool.SetPositions(nil) }
 
@@ -120,6 +121,9 @@ func (r *Reducer) Stop() { r.order(func(o *orders) { o.stopping = true }) }
 
 // Close closes the journal. Without a Stop before it, the next Open recovers as after a kill.
 func (r *Reducer) Close() { r.journal.replaceFile(nil) }
+
+// Receipts returns the newest receipts of the journal. Call it before the first Append.
+func (r *Reducer) Receipts() []byte { return r.journal.receipts.All() }
 
 // Last returns the number of the last entry.
 func (r *Reducer) Last() uint64 {

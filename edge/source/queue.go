@@ -200,9 +200,6 @@ func (q *Queue) Drop(gone func(*Message) bool) {
 // Positions implements Source for a source that has no positions.
 func (q *Queue) Positions([]Message) []Position { return nil }
 
-// Receipt implements Source.
-func (q *Queue) Receipt([]Message, Place) {}
-
 // Ack implements Source for a source that sends no acknowledgements. A source with its own Ack must call this one too.
 func (q *Queue) Ack(msgs []Message) {
 	q.mu.Lock()

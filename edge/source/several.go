@@ -91,7 +91,6 @@ func (s *several) Take(buf []Message, limit, size int) []Message {
 
 func (s *several) Return(msgs []Message)               { s.current.Return(msgs) }
 func (s *several) Positions(msgs []Message) []Position { return s.current.Positions(msgs) }
-func (s *several) Receipt(msgs []Message, at Place)    { s.current.Receipt(msgs, at) }
 func (s *several) Ack(msgs []Message)                  { s.current.Ack(msgs) }
 
 // Progress implements Reporter.

@@ -23,7 +23,7 @@ type Message struct {
 	// reading that has no timestamp.
 	Sent     int64
 	Retained bool // an MQTT broker had kept it for new subscribers
-	Mark     any  // private to the source, which reads it again in Positions, Receipt and Ack
+	Mark     any  // private to the source, which reads it again in Positions and Ack
 
 	Key            string            // the key of a Kafka or Kinesis record
 	Headers        map[string]string // the headers of a Kafka or RabbitMQ record; the last of equal names wins
@@ -35,10 +35,6 @@ type Message struct {
 
 // Position says how far a source has been read.
 type Position = spool.Position
-
-// Place says where messages are on disk: in the spool record with this Number or, if Number is 0, in the batch with
-// this Epoch and Seq.
-type Place struct{ Number, Epoch, Seq uint64 }
 
 // Source delivers messages to the agent. The agent works on at most one group of messages at a time. A group is what
 // Take has returned, less what was put back with Return, and it ends with Ack. Queue implements every method but Run.
@@ -58,10 +54,6 @@ type Source interface {
 	// Positions returns the positions after the messages, at most one per part. They are stored in the same record as
 	// the readings.
 	Positions(msgs []Message) []Position
-
-	// Receipt announces where messages will be stored, before they are written. It is for systems that have no
-	// positions, such as MQTT.
-	Receipt(msgs []Message, at Place)
 
 	// Ack reports that messages are durable. It does not wait for the network.
 	Ack(msgs []Message)

@@ -235,7 +235,7 @@ func (s *Spool) checkpoint(k kind, done func(error)) {
 		c.waiting = append(c.waiting, waitingBatch{b.number, b.Seq, b.sealedAs})
 	}
 
-	r := record{kind: k, content: wire.AppendRecord(nil, &c)}
+	r := record{kind: k, content: wire.AppendRecord(nil, &c), receipts: s.receipts.bytes}
 	if s.positions != nil {
 		all := s.positions
 		r.positions = &all

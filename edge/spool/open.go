@@ -27,6 +27,7 @@ func Open(fs FS, cfg Config, newInstall [16]byte) (*Spool, error) {
 		stats: Stats{Dropped: map[string]uint64{}}}
 	s.wake.L = &s.mu
 	s.state.NextSeq = 1
+	s.receipts.Limit = s.ReceiptLimit()
 
 	names, err := fs.List()
 	if err == nil {
@@ -226,7 +227,9 @@ func (s *Spool) repair(seg *segment, b []byte, last bool) (bool, error) {
 		return true, s.rewrite(seg, clean, bad)
 	}
 
-	if int64(at) == seg.size {
+	// The last segment is synced in any case. A killed process may have left records that are not durable yet, and their
+	// receipts are about to acknowledge messages.
+	if int64(at) == seg.size && !last {
 		return true, nil
 	}
 	seg.size = int64(at)
@@ -381,12 +384,7 @@ func (s *Spool) replayRecords() error {
 	var cpAt uint64
 
 	err := s.scan(func(_ *segment, rec record, end int64) error {
-		// A checkpoint has all positions. Other records have only those that changed.
-		if rec.positions != nil && rec.kind != kindCheckpoint && rec.kind != kindEpoch {
-			s.positions = s.positions.With(*rec.positions)
-		} else if rec.positions != nil {
-			s.positions = *rec.positions
-		}
+		s.replayPositions(rec)
 
 		var consumed Ranges
 		switch rec.kind {
@@ -420,6 +418,22 @@ func (s *Spool) replayRecords() error {
 	s.restoreState(cp, cpAt, sealed)
 	s.reportDamage(cp, cpAt)
 	return nil
+}
+
+// replayPositions restores the positions and receipts of a record. A checkpoint has all of them, and any other record
+// only the new ones.
+func (s *Spool) replayPositions(rec record) {
+	if rec.positions == nil {
+		return
+	}
+
+	if rec.kind == kindCheckpoint || rec.kind == kindEpoch {
+		s.positions = *rec.positions
+		s.receipts.bytes = nil
+	} else {
+		s.positions = s.positions.With(*rec.positions)
+	}
+	s.receipts.Add(rec.receipts)
 }
 
 // scan calls f for each record of all segments.

@@ -99,14 +99,20 @@ func (s *Spool) Positions() Positions {
 
 // SetPositions stores positions that come with no readings, and waits for the fsync.
 func (s *Spool) SetPositions(ps Positions) error {
+	return <-s.checkpointAfter(func() { s.positions = s.positions.With(ps) })
+}
+
+// checkpointAfter calls change with mu held, and enqueues a checkpoint. The channel gets the result of its fsync.
+func (s *Spool) checkpointAfter(change func()) <-chan error {
 	done := make(chan error, 1)
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if err := s.usable(); err != nil {
 		done <- err
-	} else {
-		s.positions = s.positions.With(ps)
-		s.checkpoint(kindCheckpoint, func(err error) { done <- err })
+		return done
 	}
-	s.mu.Unlock()
-	return <-done
+
+	change()
+	s.checkpoint(kindCheckpoint, func(err error) { done <- err })
+	return done
 }

@@ -69,28 +69,3 @@ func TestPositionsComeWithTheirReadings(t *testing.T) {
 		t.Errorf("a part that is finished is still there: %v", got)
 	}
 }
-
-// TestWithoutPositionsNothingChanges keeps the way back to an older program open for agents that read MQTT alone.
-func TestWithoutPositionsNothingChanges(t *testing.T) {
-	old := appendRecord(nil, record{kind: kindData, number: 1, content: []byte("abc")})
-	if k := kind(old[frameBytes]); k != kindData {
-		t.Errorf("kind %d", k)
-	}
-	fs := newMemFS()
-	s := open(t, fs, small())
-	put(t, s, "x")
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	b, err := readFile(fs, segmentName(1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for at := headerBytes; at < len(b); {
-		_, n, err := parseRecord(b[at:])
-		if err != nil || kind(b[at+frameBytes])&positioned != 0 {
-			t.Fatalf("record at %d: kind %d, %v", at, b[at+frameBytes], err)
-		}
-		at += n
-	}
-}

@@ -1,6 +1,7 @@
 package spool
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -20,8 +21,8 @@ import (
 //	readings             4 bytes, the readings that this record adds
 //	content
 //
-// The segment's header names the format as version 1. A record with the flag positioned is version 2. Only agents whose
-// sources have positions write it, so an MQTT-only agent can roll back to an older release.
+// The segment's header names the format as version 1. A record with the flag positioned is version 2. Its positions
+// include its receipts, see receiptSource.
 
 const (
 	segmentMagic = "SBSPOOL\x01"
@@ -57,14 +58,16 @@ type record struct {
 
 	// positions is nil if the record has none. A checkpoint has the positions of all sources.
 	positions *Positions
+	receipts  []byte
 }
 
 func crcTable() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 
 func appendRecord(dst []byte, r record) []byte {
-	if r.positions != nil {
+	if r.positions != nil || len(r.receipts) > 0 {
+		stored := cmp.Or(r.positions, new(Positions)).WithReceipts(r.receipts)
 		r.kind |= positioned
-		r.content = append(wire.AppendRecord(nil, r.positions), r.content...)
+		r.content = append(wire.AppendRecord(nil, &stored), r.content...)
 	}
 
 	at := len(dst)
@@ -105,6 +108,7 @@ func parseRecord(b []byte) (rec record, size int, err error) {
 			return rec, 0, fmt.Errorf("%w: %w", errBadRecord, err)
 		}
 		rec.kind = rec.kind &^ positioned
+		x.positions, rec.receipts = x.positions.CutReceipts()
 		rec.positions = &x.positions
 		rec.content = x.rest
 	}
@@ -129,8 +133,8 @@ type Data struct {
 
 	// Positions say where the source stands after these readings.
 	Positions Positions
-	// Before, unless it is nil, is called with the number of the record before any of it can reach the disk.
-	Before func(number uint64)
+	// Receipts identify the messages of these readings.
+	Receipts []byte
 }
 
 // Fields implements wire.Record.
@@ -160,9 +164,9 @@ type Sealed struct {
 	Body     []byte
 	Consumes Ranges // the numbers of the data and gap records that are in the batch
 
-	// Positions and Before are for fresh readings, and work as in Data.
+	// Positions and Receipts are for fresh readings, and work as in Data.
 	Positions Positions
-	Before    func()
+	Receipts  []byte
 	// Again is the original name of an acknowledged batch that is resent to a restored core. It is zero for all others.
 	Again wire.Name
 

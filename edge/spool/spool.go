@@ -141,6 +141,8 @@ type Spool struct {
 	// noted are the positions from NotePositions that no record has yet.
 	noted Positions
 
+	receipts ReceiptLog
+
 	pendingGap wire.Gap // dropped readings that are in no gap record yet; its Reason is empty if there are none
 	recorded   uint64   // readings in the gaps of RecordDrops since an Append last succeeded
 	lastGap    uint64   // see LastGap
@@ -192,7 +194,8 @@ func (s *Spool) Append(d Data, done func(number uint64, err error)) error {
 	}
 
 	content := wire.AppendRecord(nil, &d)
-	if err := s.makeRoom(int64(len(content))+recordOverhead, &d); err != nil {
+	needed := len(content) + len(s.receipts.Newest(d.Receipts)) + recordOverhead
+	if err := s.makeRoom(int64(needed), &d); err != nil {
 		if errors.Is(err, ErrDropped) {
 			// The dropped messages count as read.
 			s.positions = s.positions.With(d.Positions)
@@ -209,11 +212,9 @@ func (s *Spool) Append(d Data, done func(number uint64, err error)) error {
 	s.stats.UnsealedBytes += uint64(len(content))
 	minTime := d.MinTime
 	size := len(content)
-	if d.Before != nil {
-		d.Before(n)
-	}
 
 	rec := s.attachPositions(record{kind: kindData, readings: uint32(d.Readings), content: content}, d.Positions)
+	rec = s.attachReceipts(rec, d.Receipts)
 	apply := func(seg *segment, _ int64) { seg.addData(minTime, size) }
 	s.enqueue(rec, apply, func(err error) { done(n, err) })
 	return nil
@@ -248,12 +249,8 @@ func (s *Spool) Seal(b *Sealed, fresh int, done func(error)) error {
 	s.stats.WaitingReadings += b.neverAcked()
 	s.stats.Again += uint64(b.Readings) - b.neverAcked()
 
-	if b.Before != nil {
-		b.Before()
-		b.Before = nil // the closure keeps messages in memory
-	}
-
 	rec := s.attachPositions(record{kind: kindSealed, readings: uint32(fresh), content: wire.AppendRecord(nil, b)}, b.Positions)
+	rec = s.attachReceipts(rec, b.Receipts)
 	s.enqueue(rec, func(seg *segment, end int64) {
 		b.offset = end - int64(b.size)
 		seg.sealed++

@@ -1,7 +1,6 @@
 package spool
 
 import (
-	"bytes"
 	"encoding/hex"
 	"errors"
 	"flag"
@@ -9,7 +8,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -520,52 +518,5 @@ func TestGoldenSegment(t *testing.T) {
 	texts, gaps := backlog(t, again)
 	if w := again.Waiting(); len(w) != 1 || w[0].Seq != 1 || !slices.Equal(texts, []string{"three"}) || len(gaps) != 1 || gaps[0].Readings != 12 {
 		t.Errorf("waiting %+v, backlog %q, gaps %+v", w, texts, gaps)
-	}
-}
-
-// TestBefore: who notes where a reading will be does so before it can be there, and with the number that it gets, also behind a gap.
-func TestBefore(t *testing.T) {
-	fs := newMemFS()
-	s := open(t, fs, small())
-	setEpoch(t, s, 1, 0, nil)
-	written := func(text string) bool {
-		fs.mu.Lock()
-		defer fs.mu.Unlock()
-		for _, f := range fs.names {
-			if bytes.Contains(f.data, []byte(text)) {
-				return true
-			}
-		}
-		return false
-	}
-	for i := range 20 {
-		text, noted, kept := fmt.Sprintf("reading %d.", i), uint64(0), make(chan uint64, 1)
-		early := func() {
-			for range 100 { // the writer has its chance
-				runtime.Gosched()
-				if written(text) {
-					t.Fatalf("%s is on the disk already", text)
-				}
-			}
-		}
-		d := reading(text)
-		d.Before = func(n uint64) { noted = n; early() }
-		s.mu.Lock()
-		s.drop("test", 1, 5, 5)
-		s.mu.Unlock()
-		if err := s.Append(d, func(n uint64, _ error) { kept <- n }); err != nil {
-			t.Fatal(err)
-		}
-		if n := <-kept; n != noted || !written(text) {
-			t.Fatalf("%s has number %d, and %d was noted", text, n, noted)
-		}
-		st, done := s.State(), make(chan error, 1)
-		text = fmt.Sprintf("batch %d.", i)
-		if err := s.Seal(&Sealed{Epoch: st.Epoch, Seq: st.NextSeq, Readings: 1, Body: []byte(text), Before: early}, 1, func(err error) { done <- err }); err != nil {
-			t.Fatal(err)
-		}
-		if err := <-done; err != nil || !written(text) {
-			t.Fatal(text, err)
-		}
 	}
 }

@@ -54,6 +54,9 @@ func ReadRecord(src []byte, what string, x Record) error {
 	return r.end()
 }
 
+// Reading reports whether the fields are being read.
+func (f *Fields) Reading() bool { return f.in != nil }
+
 // Fail ends reading with an error. Writing continues: the encoder of frames returns the error at the end, while
 // AppendRecord ignores it and relies on its caller's checks.
 func (f *Fields) Fail(format string, args ...any) {

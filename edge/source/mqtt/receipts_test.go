@@ -1,163 +1,149 @@
 package mqtt
 
 import (
+	"cmp"
+	"encoding/binary"
+	"errors"
 	"fmt"
-	"math/rand/v2"
+	"io/fs"
+	"maps"
+	"math"
+	"os"
 	"path/filepath"
+	"slices"
+	"sync"
 	"testing"
-	"time"
 
-	devservices "signalbox/deploy/dev"
-	"signalbox/deploy/dev/suite"
+	"github.com/zeebo/xxh3"
 
 	"signalbox/cmd/config"
 	"signalbox/edge/source"
 )
 
-// A process that is killed when its messages are durable and the broker does not know: the next one gets them again.
-func TestDurableMessagesAreNotTakenAgainAfterAKill(t *testing.T) {
-	suite.Part(t, "mqtt")
-	broker := devservices.Mosquitto(t)
-	publish := publisher(t, broker.URL)
-	path := filepath.Join(t.TempDir(), "receipts")
-	durable := func(p source.Place) bool { return p.Number < 5 && p.Epoch == 0 || p.Epoch == 1 && p.Seq < 5 }
-	open := func(receipts string) (*Source, func()) {
-		cfg := config.Defaults[Config]()
-		cfg.Brokers, cfg.ClientID, cfg.MaxBackoff = []string{broker.URL}, "agent", time.Second
-		s, err := New(cfg, []string{"a/#"}, time.Now, rand.New(rand.NewPCG(1, 2)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := s.Remember(receipts, durable); err != nil {
-			t.Fatal(err)
-		}
-		return s, run(t, s)
-	}
-	const n = 20
-	s, kill := open(path)
-	for i := range n {
-		publish("a/b", fmt.Sprint("reading ", i%7)) // some are equal: each counts
-	}
-	msgs := take(t, s, n)
-	s.Receipt(msgs[:9], source.Place{Number: 4})
-	s.Receipt(msgs[9:n-2], source.Place{Epoch: 1, Seq: 4})
-	s.Receipt(msgs[n-2:n-1], source.Place{Number: 5}) // did not come to the disk
-	s.Receipt(msgs[n-1:], source.Place{Epoch: 1, Seq: 5})
-	kill()
-	if _, _, err := openReceipts(path, durable); err != nil { // a process that comes no further
-		t.Fatal(err)
-	}
-	durable = func(source.Place) bool { return true } // others are where those two should have been
-	s, kill = open(path)
-	got := take(t, s, 2) // those that were not durable
-	if st := s.Stats(); st.Redelivered != n-2 || st.Received != 2 {
-		t.Errorf("%d of %d were known, %d are taken again: %s", st.Redelivered, n-2, st.Received, texts(got))
-	}
-	s.Ack(got)
-	publish("a/b", "reading 3") // equal to one that is known, and another
-	s.Ack(take(t, s, 1))
-	kill()
-	s, kill = open(path + "-2")
-	publish("a/b", "last")
-	if got := texts(take(t, s, 1)); got != "a/b=last" {
-		t.Errorf("the broker still holds %s", got)
-	}
-	kill()
+// receiptDisk stands for the spool, and for the journal of samples.
+type receiptDisk struct {
+	mu           sync.Mutex
+	log, journal []byte
+	end          StoredEnd
 }
 
-// The file is a ring; a torn receipt says nothing; a packet id that came round speaks of its last message; ids that do not
-// follow each other say nothing at all.
-func TestReceipts(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "receipts")
-	open := func() (*receipts, map[uint16]*entry) {
-		t.Helper()
-		r, known, err := openReceipts(path, func(source.Place) bool { return true })
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { r.file.Close() })
-		return r, known
+func (d *receiptDisk) add(run []byte) <-chan error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.log = append(d.log, run...)
+
+	done := make(chan error, 1)
+	done <- nil
+	return done
+}
+
+func (d *receiptDisk) store() ReceiptStore {
+	return ReceiptStore{Logs: [][]byte{d.log, d.journal}, Add: d.add, End: d.end}
+}
+
+// source returns the source of a new process. path is that of an earlier release's file, or empty.
+func (d *receiptDisk) source(t *testing.T, path string) *Source {
+	t.Helper()
+	s, err := newSource(config.Fill(Config{ClientID: "agent"}), "#")
+	if err == nil {
+		err = s.Remember(cmp.Or(path, filepath.Join(t.TempDir(), "receipts")), d.store())
 	}
-	r, known := open()
-	if len(known) != 0 {
-		t.Fatal(known)
-	}
-	id := uint16(65000)
-	give := func(n int) {
-		var b []byte
-		for range n {
-			b, _ = r.add(b, id, receiptGiven, uint64(id)*3, source.Place{Number: 1})
-			if id++; id == 0 {
-				id = 1
-			}
-		}
-		if err := r.write(b); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for range 5 {
-		give(3001)
-	}
-	if _, known = open(); len(known) != receiptsKept {
-		t.Fatalf("%d receipts are kept", len(known))
-	}
-	newest := id - 1
-	if known[newest] == nil || known[newest].hash != uint64(newest)*3 || known[newest-receiptsKept] != nil {
-		t.Errorf("the newest receipt is %v, an overwritten one %v", known[newest], known[newest-receiptsKept])
-	}
-	b, _ := r.add(nil, newest, receiptVoid, 0, source.Place{})
-	if err := r.write(b); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.file.WriteAt([]byte{1, 2, 3}, int64((r.next-3)%receiptsKept*receiptBytes)); err != nil {
-		t.Fatal(err)
-	}
-	again, known := open()
-	if known[newest] != nil || known[newest-1] != nil || known[newest-2] == nil || again.next != r.next {
-		t.Errorf("void %v, torn %v, well %v, next %d of %d", known[newest], known[newest-1], known[newest-2], again.next, r.next)
-	}
-	path = filepath.Join(t.TempDir(), "between")
-	r, _ = open()
-	for range 100 { // most messages are retained ones that were known
-		id += 700
-		give(1)
-	}
-	if _, known = open(); len(known) != 100 {
-		t.Errorf("with retained messages between them %d of 100 receipts are believed", len(known))
-	}
-	path = filepath.Join(t.TempDir(), "lowest")
-	r, _ = open()
-	for range 40 {
-		id = 1
-		give(2)
-	}
-	if _, known = open(); len(known) != 0 {
-		t.Errorf("a broker that gives the lowest free id: %d receipts are believed", len(known))
+	return s
+}
+
+func knownIDs(s *Source) []uint16 { return slices.Sorted(maps.Keys(s.entries)) }
+
+// runOf returns the receipts of one message of a connection.
+func runOf(s *Source, conn uint64, id uint16, hash uint64) []byte {
+	return s.Receipts([]source.Message{{Mark: &entry{id: id, conn: conn, hash: hash}}})
+}
+
+func TestWhichReceiptsAreTrusted(t *testing.T) {
+	counting := func(n int) uint16 { return uint16((65_000+n)%maxPacketID + 1) }
+	cycling := func(window int) func(int) uint16 { return func(n int) uint16 { return uint16(n%window + 1) } }
+	distinct := func(n int) uint64 { return uint64(n + 1) }
+	equal := func(int) uint64 { return 7 }
+
+	for name, c := range map[string]struct {
+		id             func(n int) uint16
+		hash           func(n int) uint64
+		messages, want int
+	}{
+		"IDs that wrap around":          {counting, distinct, 15_000, receiptsKept},
+		"equal messages":                {counting, equal, 100, 100},
+		"retained messages in between":  {func(n int) uint16 { return counting(700 * n) }, distinct, 100, 100},
+		"the lowest free ID":            {cycling(2), distinct, 80, 0},
+		"a full window":                 {cycling(20), distinct, 80, 20},
+		"a full window, equal messages": {cycling(20), equal, 80, 0},
+	} {
+		var disk receiptDisk
+		s := disk.source(t, "")
+		for n := range c.messages {
+			disk.add(runOf(s, 0, c.id(n), c.hash(n)))
+		}
+
+		known := disk.source(t, "").entries
+		last := c.messages - 1
+		if e := known[c.id(last)]; len(known) != c.want || (c.want > 0 && e.hash != c.hash(last)) {
+			t.Errorf("%s: %d receipts are trusted, want %d; the last is %v", name, len(known), c.want, e)
+		}
 	}
 }
 
-func TestReceiptsOfANewSessionAreBelieved(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "receipts")
-	open := func() (*receipts, map[uint16]*entry) {
-		r, known, err := openReceipts(path, func(source.Place) bool { return true })
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { r.file.Close() })
-		return r, known
+func TestANewSessionEndsTheReceiptsOfBothLogs(t *testing.T) {
+	var disk receiptDisk
+	s := disk.source(t, "")
+	disk.add(runOf(s, 1, 1, 11))
+	disk.journal = slices.Concat(runOf(s, 1, 2, 12), runOf(s, 1, 3, 13))
+	if got := fmt.Sprint(knownIDs(disk.source(t, ""))); got != "[1 2 3]" {
+		t.Errorf("in the first session: %s", got)
 	}
-	var s Source
-	s.receipts, _ = open()
-	give := func(conn uint64, ids ...uint16) {
-		for _, id := range ids {
-			s.Receipt([]source.Message{{Mark: &entry{id: id, conn: conn}}}, source.Place{Number: 1})
-		}
-	}
-	give(1, 1, 2, 3)
+
 	s.forgetBefore(2)
-	give(1, 4) // it was still queued
-	give(2, 1, 2)
-	if _, known := open(); len(known) != 2 || known[1] == nil || known[2] == nil {
-		t.Errorf("known: %v", known)
+	if got := knownIDs(disk.source(t, "")); len(got) > 0 {
+		t.Errorf("before the first message of the second session: %v", got)
+	}
+
+	disk.add(runOf(s, 1, 4, 14)) // it was still queued
+	disk.log = slices.Concat(runOf(s, 2, 1, 21), runOf(s, 2, 2, 22))
+	if got := fmt.Sprint(knownIDs(disk.source(t, ""))); got != "[1 2]" {
+		t.Errorf("after the spool has dropped the start of the session: %s", got)
+	}
+}
+
+// The receipts that were stored before a rollback are outdated, and those of the earlier release apply instead.
+func TestTheFileOfAnEarlierReleaseIsConverted(t *testing.T) {
+	disk := receiptDisk{end: StoredEnd{NextRecord: 5, Epoch: 2, NextSeq: 5, LastEntry: 4}}
+	disk.add(runOf(disk.source(t, ""), 0, 99, 99))
+
+	var file []byte
+	for n, x := range []struct {
+		id, kind      uint16
+		first, second uint64
+	}{
+		{50, kindGiven, 1, 0}, {0, kindNewSession, 0, 0},
+		{1, kindGiven, 4, 0}, {2, kindGiven, 1, 9}, {3, kindGiven, 2, 4}, {4, kindGiven, math.MaxUint64, 4},
+		{5, kindGiven, 4, 0}, {5, 2, 0, 0},
+		{6, kindGiven, 5, 0}, {7, kindGiven, 2, 5}, {8, kindGiven, math.MaxUint64, 5},
+	} {
+		b, _ := binary.Append(nil, binary.LittleEndian, []uint64{uint64(n + 1), uint64(100 + n), x.first, x.second})
+		b, _ = binary.Append(b, binary.LittleEndian, []uint16{x.id, x.kind})
+		file = append(binary.LittleEndian.AppendUint32(b, uint32(xxh3.Hash(b))), file...) // the file is a ring
+	}
+	path := filepath.Join(t.TempDir(), "receipts")
+	if err := os.WriteFile(path, file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for process := range 2 {
+		if got := fmt.Sprint(knownIDs(disk.source(t, path))); got != "[1 2 3 4]" {
+			t.Errorf("process %d knows %s", process, got)
+		}
+		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("the file is not removed: %v", err)
+		}
 	}
 }

@@ -2,55 +2,38 @@ package mqtt
 
 import (
 	"math/rand/v2"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"signalbox/cmd/config"
-	"signalbox/edge/source"
 )
 
 func TestTheFirstMessageCountsOnceAfterKills(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "receipts")
-	for step, c := range []struct{ stored, isNew bool }{
-		{isNew: true},
-		{isNew: true}, // it had not reached the disk
-		{stored: true},
-		{stored: true},
-	} {
-		s, err := newSource(config.Fill(Config{ClientID: "agent"}), "#")
-		if err == nil {
-			err = s.Remember(path, func(source.Place) bool { return c.stored })
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+	var disk receiptDisk
+	for step, c := range []struct{ isNew, stores bool }{{true, false}, {true, true}, {}, {}} {
+		s := disk.source(t, "")
 		s.receive(0, message{id: 1, dup: step > 0})
 		got := s.Take(nil, 1, 100)
 		if (len(got) == 1) != c.isNew {
 			t.Errorf("process %d took %d messages", step, len(got))
 		}
-		s.Receipt(got, source.Place{Number: 1})
+		if run := s.Receipts(got); c.stores {
+			disk.add(run)
+		}
 	}
 }
 
 func TestASingleReceiptHoldsUntilTheBrokerHasItsAcknowledgement(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "receipts")
+	var disk receiptDisk
 	for step, want := range []int{1, 0, 1} {
-		s, err := newSource(config.Fill(Config{ClientID: "agent"}), "#")
-		if err == nil {
-			err = s.Remember(path, func(source.Place) bool { return true })
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := disk.source(t, "")
 		s.receive(0, message{id: 1, dup: step > 0})
 		got := s.Take(nil, 1, 100)
 		if len(got) != want {
 			t.Errorf("process %d took %d messages, want %d", step, len(got), want)
 		}
-		s.Receipt(got, source.Place{Number: 1})
+		disk.add(s.Receipts(got))
 		s.forgetConfirmed([]uint16{1}) // only the second process has acknowledged it
 	}
 }

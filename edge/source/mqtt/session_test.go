@@ -21,7 +21,7 @@ func remembering(t *testing.T, addr, folder, id string, filters ...string) (*Sou
 	cfg.Brokers, cfg.ClientID, cfg.MaxBackoff = []string{addr}, id, time.Second
 	s, err := New(cfg, filters, time.Now, rand.New(rand.NewPCG(1, 2)))
 	if err == nil {
-		err = s.Remember(filepath.Join(folder, "receipts"), func(source.Place) bool { return false })
+		err = s.Remember(filepath.Join(folder, "receipts"), new(receiptDisk).store())
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -4,7 +4,7 @@
 // It guarantees that:
 //   - A message is acknowledged only after Ack has been called for it.
 //   - A message that the broker redelivers because its acknowledgement was lost is not queued twice by this process.
-//     Nor does the next process queue it, if Receipt has recorded its place and it was stored there.
+//     Nor does the next process queue it, if its receipt was stored with its readings.
 //   - The message handler never blocks.
 package mqtt
 
@@ -50,7 +50,7 @@ const (
 // when its packet ID is used for another message, or when a redelivery is no longer expected.
 type entry struct {
 	id   uint16 // packet ID
-	hash uint64 // hash of the topic and the payload
+	hash uint64 // hash of the topic and the payload; only the bits of valueMask if it comes from a receipt
 
 	conn    uint64    // the connection that last delivered the message
 	ack     func()    // sends the PUBACK on that connection; nil once doneAt is set
@@ -148,7 +148,7 @@ type Source struct {
 
 	copies   copyDetector
 	handover handover
-	scratch  []byte // reused to encode receipts and topic records
+	scratch  []byte // reused to encode topic records
 
 	// owed lists, by hash, the messages of earlier connections for which no PUBACK was sent. The broker has to
 	// redeliver them.
@@ -287,9 +287,6 @@ func (s *Source) receive(conn uint64, m paho.Message) bool {
 		s.observePacketID(m.MessageID())
 		e := &entry{id: m.MessageID(), hash: hash, conn: conn, ack: m.Ack}
 		msg.Mark = e
-		if old := s.entries[m.MessageID()]; old != nil {
-			s.voidReceipt(old)
-		}
 		s.entries[m.MessageID()] = e
 
 		if s.copies.possible {
@@ -334,7 +331,7 @@ func (s *Source) forgetConfirmed(ids []uint16) {
 		if e := s.entries[id]; e != nil && e.ackSent && !e.doneAt.IsZero() {
 			delete(s.entries, id)
 			s.freeID = id
-			// The next process judges by consecutive receipts whether the broker counts up (see openReceipts). If the
+			// The next process judges by consecutive receipts whether the broker counts up (see countsUp). If the
 			// very first receipt stayed the only one, that process would trust it without evidence, so void it.
 			if e.receipt == 1 {
 				s.voidReceipt(e)
@@ -378,7 +375,7 @@ func (s *Source) findRedelivered(m paho.Message, hash uint64) *entry {
 		return nil
 	}
 
-	if e := s.entries[m.MessageID()]; e != nil && e.hash == hash {
+	if e := s.entries[m.MessageID()]; e != nil && e.hash&valueMask == hash&valueMask {
 		return e
 	}
 

@@ -241,7 +241,7 @@ func TestRetainedMessagesAreKnownToTheNextProcess(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Remember(path, func(source.Place) bool { return true }); err != nil {
+		if err := s.Remember(path, new(receiptDisk).store()); err != nil {
 			t.Fatal(err)
 		}
 		stop := run(t, s)
