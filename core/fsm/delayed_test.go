@@ -126,10 +126,9 @@ func TestDefaultLatenessDoesNotWaitForAClockThatIsDaysBehind(t *testing.T) {
 }
 
 // StreamHeldBack fires on the reason.
-func TestAHealthyDeclaredFeedIsNoProblem(t *testing.T) {
+func TestAHealthyLateFeedIsNoProblem(t *testing.T) {
 	for name, trouble := range map[string]func(*network, *link){
-		"it stands still":     func(w *network, l *link) { w.readFrozen(l, 1, 95) },
-		"it loses clock keep": func(_ *network, l *link) { l.keepsClocks = false },
+		"it stands still": func(w *network, l *link) { w.readFrozen(l, 1, 95) },
 		"it falls far behind": func(w *network, l *link) {
 			for range 100 {
 				w.readFrozen(l, 1, 1)
@@ -140,9 +139,9 @@ func TestAHealthyDeclaredFeedIsNoProblem(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newNetwork(t, engine.Level, 2, "")
 			feed := w.links[0]
-			feed.keepsClocks = true
 			w.pass(40)
 			w.readFrozen(feed, 1, 40)
+			w.pass(30) // until then, windows wait for it
 			for range 60 {
 				w.pass(1)
 				w.expectAgent("live: .")

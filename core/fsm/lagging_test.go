@@ -54,7 +54,7 @@ func TestWaitingIsBounded(t *testing.T) {
 	}{
 		"frozen":     {engine.Level, func(*network, *link, int) {}, 61, lags},
 		"released":   {3, func(*network, *link, int) {}, 200, "live: ."},
-		"half speed": {engine.Level, func(_ *network, l *link, s int) { l.slow = int64(s) * second / 2 }, 46, lags},
+		"half speed": {engine.Level, func(_ *network, l *link, s int) { l.slow = int64(s) * second / 2 }, 46, "live: ."},
 		"flapping":   {engine.Level, func(w *network, l *link, _ int) { w.reconnect(l) }, 62, "live"},
 		"lingering":  {engine.Level, func(_ *network, l *link, _ int) { l.linger = 100 * second }, 161, lags},
 		"long batch": {engine.Level, func(_ *network, l *link, _ int) { l.linger = 300 * second }, 200, holds},

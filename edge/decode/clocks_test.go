@@ -143,7 +143,7 @@ func TestClocksAgainstTheTruth(t *testing.T) {
 	}
 }
 
-// Cheap clocks drift. The times follow: they are never more than some seconds after the receipt, and never half a minute before it for long.
+// Cheap clocks drift. The times follow: they are never more than some seconds after the receipt, and never two minutes before it for long.
 func TestClocksThatDrift(t *testing.T) {
 	const every = 10 * int64(time.Second)
 	begin := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC).UnixNano()
@@ -158,15 +158,44 @@ func TestClocksThatDrift(t *testing.T) {
 			if off > timeline.MaxEarly {
 				t.Fatalf("%v a day, after %v: %v after the receipt", perDay, time.Duration(at*every), time.Duration(off))
 			}
-			if late++; off >= -timeline.MaxLate {
+			if late++; off >= -wire.MaxLate {
 				late = 0
 			}
 			if late > ClockProof/every+1 {
 				t.Fatalf("%v a day, after %v: %v before the receipt, since %d readings", perDay, time.Duration(at*every), time.Duration(-off), late)
 			}
 		}
-		if known := d.Clocks(); len(known) != 1 && perDay.Abs() > 10*time.Second {
+		if known := d.Clocks(); len(known) != 1 && perDay.Abs() > 2*time.Minute {
 			t.Errorf("%v a day: known are %v", perDay, known)
+		}
+	}
+}
+
+func TestALateFeedKeepsItsTimestamps(t *testing.T) {
+	const second = int64(time.Second)
+	begin := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC).UnixNano()
+	for name, c := range map[string]struct {
+		late, known, moved int64
+	}{
+		"40 s late":                      {late: 40},
+		"at the bound":                   {late: 120},
+		"moved by an earlier release":    {late: 40, known: -40},
+		"a fast clock that is set right": {late: 40, known: 3600},
+		"a slow clock":                   {late: 130, moved: 130},
+	} {
+		d := newDecoder(t, Mapping{Topic: "f/#"})
+		if c.known != 0 {
+			d.Know(wire.Clocks{{Device: "f/1", Ahead: c.known * second}}, begin)
+		}
+
+		var moved int64
+		for now := begin; now < begin+2*ClockProof; now += 5 * second {
+			sent := now - c.late*second
+			d.Decode(Message{Topic: "f/1", Payload: fmt.Appendf(nil, "feed v=1 %d", sent), Received: now})
+			moved = d.Take()[0].Cols[0].I64[0] - sent
+		}
+		if moved != c.moved*second || (len(d.Clocks()) > 0) != (c.moved != 0) {
+			t.Errorf("%s: moved by %v, and the wrong clocks are %v", name, time.Duration(moved), d.Clocks())
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // These decide when a device's clock counts as wrong. Durations are in ns.
 const (
-	MaxLate    = 30 * int64(time.Second) // a reading may take this long to arrive
+	MaxJitter  = 30 * int64(time.Second) // the delivery delay of a device with a wrong clock may vary by this much
 	MaxEarly   = 10 * int64(time.Second) // a timestamp may be this far ahead of its receive time
 	Proof      = 5 * int64(time.Minute)  // an offset is proven once it has stayed the same for this long
 	zoneStep   = 15 * int64(time.Minute) // time zones differ by multiples of this
@@ -52,8 +52,16 @@ func (d *Devices) clone() (out Devices) {
 	return out
 }
 
-// matches reports whether a measured offset fits a known one.
-func matches(offset, known int64) bool { return offset >= known-MaxLate && offset <= known+MaxEarly }
+// looksRight reports whether a right clock explains a measured offset.
+func looksRight(offset int64) bool { return offset >= -wire.MaxLate && offset <= MaxEarly }
+
+// matches reports whether a measured offset fits a known one, which is 0 for a right clock.
+func matches(offset, known int64) bool {
+	if known == 0 {
+		return looksRight(offset)
+	}
+	return offset >= known-MaxJitter && offset <= known+MaxEarly
+}
 
 // tooRareToProve reports whether messages are too far apart to prove that a clock is behind. For example, a device that
 // sends the values of the last hour once an hour looks like a clock that is an hour behind.
@@ -83,8 +91,11 @@ func (c *device) see(offset, now int64) int64 {
 	if !matches(offset, c.candidate) || tooRareToProve(c.candidate, now-c.heard) {
 		c.candidate = roundOffset(offset)
 		c.since = now
-		if c.candidate != 0 {
+		switch {
+		case c.candidate != 0:
 			c.stored = c.candidate < c.proven
+		case offset < -MaxJitter: // a buffered reading of a fast clock is more likely than a late one of a right clock
+			c.stored = c.proven > 0
 		}
 	}
 	c.heard = now
@@ -106,10 +117,13 @@ func (c *device) see(offset, now int64) int64 {
 	return c.candidate
 }
 
-// roundOffset removes the delivery delay from a measured offset. An offset near a multiple of zoneStep, including 0,
-// becomes that multiple, as for a wrong time zone. Any other offset is rounded up to a second.
+// roundOffset removes the delivery delay from a measured offset. It returns 0 for a clock that looks right. An offset
+// near a multiple of zoneStep becomes that multiple, as for a wrong time zone. Any other is rounded up to a second.
 func roundOffset(offset int64) int64 {
-	if zone := floorTo(offset+MaxLate, zoneStep); offset <= zone+MaxEarly {
+	if looksRight(offset) {
+		return 0
+	}
+	if zone := floorTo(offset+MaxJitter, zoneStep); offset <= zone+MaxEarly {
 		return zone
 	}
 	return floorTo(offset+int64(time.Second)-1, int64(time.Second))
@@ -183,7 +197,8 @@ func (d *Devices) Clocks() wire.Clocks {
 // Know restores the offsets that Clocks returned in an earlier process, as proven ones.
 func (d *Devices) Know(list wire.Clocks, now int64) {
 	for _, x := range list {
-		if strings.HasSuffix(x.Device, stuckSuffix) {
+		// Releases up to 0.9.0 took a delay of over 30 s for a wrong clock.
+		if strings.HasSuffix(x.Device, stuckSuffix) || looksRight(x.Ahead) {
 			continue
 		}
 		d.add(x.Device, &device{proven: x.Ahead, candidate: x.Ahead, since: now - Proof, heard: now})

@@ -19,7 +19,7 @@ import (
 const (
 	freshFor     = 2 * int64(time.Second) // a timestamp this close to its receive time is not watched
 	burstFor     = 5 * int64(time.Second) // parts and duplicates of a reading arrive within this time
-	stuckProof   = MaxLate                // a stuck timestamp must have been repeated for this long
+	stuckProof   = MaxJitter              // a stuck timestamp must have been repeated for this long
 	stuckRepeats = 10                     // it must also recur in this many seconds, as fewer may be corrections
 	runningProof = 3                      // this many unrepeated timestamps in a row show that a clock runs
 	maxBurst     = 256                    // bounds the distinct values that are remembered of a timestamp's first burst

@@ -27,6 +27,10 @@ type Frontier struct {
 	LowWater int64
 }
 
+// MaxLate is how long a reading may steadily take to arrive, in ns. Beyond it, the agent and the core both take a wrong
+// clock for more likely than a slow feed.
+const MaxLate = 2 * 60 * 1_000_000_000
+
 // Lane is the priority of a batch, which is chosen when it is sealed. Live batches have recent readings. Backlog
 // batches have readings that have waited in the spool, for example during an outage.
 type Lane uint8

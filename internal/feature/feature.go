@@ -383,4 +383,6 @@ const (
 	ClockedJoins
 	// ImpliedWatermarks gives a WATERMARK to a table that groups by periods and has none.
 	ImpliedWatermarks
+	// LateFeeds reports no lag for an agent that advances under two minutes behind, even without clock: keep.
+	LateFeeds
 )

@@ -32,7 +32,7 @@ const (
 	// maxAhead is how far a frontier may lead the cluster's clock. Beyond that it is ignored, as its clock is wrong.
 	maxAhead = 5 * 60 * second
 	// maxSkew is how far a frontier may trail before a wrong clock is more likely than a slow feed.
-	maxSkew = 2 * 60 * second
+	maxSkew = wire.MaxLate / 1000
 )
 
 // uplink is what an agent has last said about the readings that it has yet to send.

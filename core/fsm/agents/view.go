@@ -6,6 +6,7 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine"
+	"signalbox/engine/stream"
 	"signalbox/internal/feature"
 )
 
@@ -124,8 +125,11 @@ func (r *registry) longestLag(c Clock, a *agent) Lag {
 		SourceBehind: a.sourceBehind, Overdue: worst.overdueSince != 0, Linger: a.linger}
 }
 
-// lateByDesign reports whether a frontier's delay is declared by clock: keep, and is no cause for concern.
+// lateByDesign reports whether a frontier's delay is that of a slow feed, and no cause for concern.
 func (r *registry) lateByDesign(c Clock, a *agent, f *frontier) bool {
+	if r.features.Has(feature.LateFeeds) && r.classify(c, a, f).reason == stream.ReasonDelayed {
+		return true
+	}
 	healthy := !f.skewed && r.advances(c, a, f)
 	return r.features.Has(feature.FarBehindAgents) && a.keepsClocks && healthy
 }
