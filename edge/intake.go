@@ -355,7 +355,7 @@ func (in *intake) silence(now time.Time) session.Silence {
 	if since.Before(in.clock.began) || in.closing { // the agent has not listened for that long, or has stopped listening
 		return session.Silence{}
 	}
-	return session.Silence{Since: in.clock.elapsed(since), Clock: in.clock.stamp(since)}
+	return session.Silence{Since: in.clock.elapsed(since), Clock: in.clock.stamp(since), Now: in.clock.stamp(now)}
 }
 
 // useDecoder sets the loop's decoder, and shares it with the sources for the methods that any goroutine may call.

@@ -41,6 +41,7 @@ type partFront struct {
 	newest  int64     // event time, ns
 	reading time.Time // when the last reading arrived, or else the first message
 	replay  *replay   // nil if the part has caught up since it was last disconnected
+	backlog bool      // its messages have waited for the agent
 	round   uint64    // the last progress.round in which a source listed the part
 }
 
@@ -104,6 +105,13 @@ func (p *progress) eachLimit(limit func(origin int, at int64)) (connected bool) 
 		case part.State == source.Behind || p.replaying(f, now):
 			limit(part.Origin, f.newest)
 		}
+
+		// A server that reports times tells how long the messages have waited. With others, that follows an outage.
+		if part.Time.IsZero() {
+			f.backlog = f.replay != nil
+		} else {
+			f.backlog = part.State != source.CaughtUp && now.Sub(part.Time) > p.cfg.IdleAfter
+		}
 	}
 
 	maps.DeleteFunc(p.parts, func(_ partID, f *partFront) bool { return f.round != p.round })
@@ -136,11 +144,15 @@ func (p *progress) replaying(f *partFront, now time.Time) bool {
 func (p *progress) noteReadings(readings []*column.Batch, received int64, arrived time.Time) (oldest int64) {
 	oldest = received
 	beyond := p.fronts.Beyond
+	measurable := p.clock.model.Learnt() && !p.catchingUp()
 	for _, b := range readings {
 		if b.Schema.Name == decode.RejectedStream || b.Schema.Time < 0 {
 			continue
 		}
 		if first, last, ok := decode.Times(b); ok {
+			if measurable {
+				p.fronts.NoteDelays(b.Schema.Name, b.Cols[b.Schema.Time].I64[:b.Len], received)
+			}
 			// The core replaces an event time in the future with the receive time.
 			p.fronts.Note(b.Schema.Name, min(last, received), p.clock.elapsed(arrived))
 			oldest = min(oldest, first)
@@ -151,6 +163,17 @@ func (p *progress) noteReadings(readings []*column.Batch, received int64, arrive
 		p.log.Warn(tooManyStreams(p.fronts.Beyond))
 	}
 	return oldest
+}
+
+// catchingUp reports whether some part was delivering a backlog when eachLimit last looked. The age of those readings
+// says nothing about their usual delay.
+func (p *progress) catchingUp() bool {
+	for _, f := range p.parts {
+		if f.backlog {
+			return true
+		}
+	}
+	return false
 }
 
 // behind reports whether a partition, shard or queue has unread messages. MQTT has no named parts.

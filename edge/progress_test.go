@@ -88,6 +88,62 @@ func TestAgentCertifiesItsSlowestPart(t *testing.T) {
 	})
 }
 
+func TestAQuietFeedIsNotCertifiedBeyondItsNextReadings(t *testing.T) {
+	for name, c := range map[string]struct {
+		// The source delivers in the seconds for which sends is true, with the readings that are delay seconds old.
+		sends func(second int) bool
+		delay int
+		// trail is how far the frontier is behind the clock at the end, apart from idle_after.
+		trail time.Duration
+	}{
+		"live":       {func(int) bool { return true }, 0, 0},
+		"polled":     {func(s int) bool { return s%15 == 0 }, 1, 15 * time.Second},
+		"late":       {func(s int) bool { return s%10 == 0 }, 40, 49 * time.Second},
+		"one upload": {func(s int) bool { return s < 230 || s >= 290 }, 0, 0},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			time.Sleep(26 * 365 * 24 * time.Hour) // to a date that the decoder believes
+			feed := pushed{source.NewQueue("feed")}
+			open := func(source.Config, source.Env) (source.Source, error) { return feed, nil }
+			a := idleAgent(t, t.TempDir(), open, "kafka://feed")
+			defer a.closeAll()
+			feed.Up()
+			l := &link{out: make(chan [][]byte, sendQueue), cancel: func(error) {}}
+			a.linkUp(l)
+			a.sender.linkMessage(l, &wire.Welcome{Epoch: 1, Credit: 1, Clock: time.Now().UnixNano()})
+			a.runUntil(nil, time.Second)
+
+			began := time.Now()
+			at := func(second int) int64 { return began.Add(time.Duration(second) * time.Second).UnixNano() }
+			frontier := func() int64 {
+				list, others := a.batcher.certify(nil, true, a.intake.silence(time.Now()))
+				if len(list) == 0 {
+					return others
+				}
+				return list[0].LowWater
+			}
+
+			next := -c.delay // the second of the next reading
+			for second := range 300 {
+				learnt := second > 130 && c.trail > 0
+				if low := frontier(); learnt && low > at(next) {
+					t.Fatalf("%s: after %d s, the frontier is %v too far", name, second, time.Duration(low-at(next)))
+				}
+				for ; c.sends(second) && next <= second-c.delay; next++ {
+					line := fmt.Appendf(nil, "r n=1i %d", at(next))
+					a.intake.decode([]source.Message{{Topic: "lp/r", Payload: line, At: time.Now()}})
+				}
+				time.Sleep(time.Second)
+			}
+
+			time.Sleep(time.Hour)
+			if trail := time.Since(time.Unix(0, frontier())) - a.cfg.IdleAfter; trail != c.trail {
+				t.Errorf("%s: the frontier of the silent feed trails by %v, want %v", name, trail, c.trail)
+			}
+		})
+	}
+}
+
 func TestHeartbeatsReportASourceThatIsBehind(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		log := partitioned{pushed{source.NewQueue("log")}}

@@ -3,7 +3,7 @@ package session
 import (
 	"math"
 	"slices"
-	"strings"
+	"sort"
 
 	"signalbox/edge/wire"
 )
@@ -24,21 +24,35 @@ type frontier struct {
 	stream string
 	newest int64 // event time
 	heard  int64 // when its last reading arrived, by the same clock as Silence.Since
+	delays delays
 }
 
 // Note records that readings of a stream have arrived. newest is their latest event time, which must not be later than
 // their receive time.
 func (f *Frontiers) Note(stream string, newest, arrived int64) {
-	i, found := slices.BinarySearchFunc(f.list, stream, func(a frontier, s string) int { return strings.Compare(a.stream, s) })
+	i, found := f.find(stream)
 	switch {
 	case found:
 		f.list[i].newest = max(f.list[i].newest, newest)
 		f.list[i].heard = max(f.list[i].heard, arrived)
 	case len(f.list) < MaxStreams:
-		f.list = slices.Insert(f.list, i, frontier{stream, newest, arrived})
+		f.list = slices.Insert(f.list, i, frontier{stream: stream, newest: newest, heard: arrived})
 	case f.Beyond == "":
 		f.Beyond = stream
 	}
+}
+
+// NoteDelays records how old the readings of a stream were at their receive time. Call it before Note, and not for a
+// backlog.
+func (f *Frontiers) NoteDelays(stream string, times []int64, received int64) {
+	if i, found := f.find(stream); found {
+		f.list[i].delays.note(times, f.list[i].newest, received)
+	}
+}
+
+func (f *Frontiers) find(stream string) (i int, found bool) {
+	i = sort.Search(len(f.list), func(i int) bool { return f.list[i].stream >= stream })
+	return i, i < len(f.list) && f.list[i].stream == stream
 }
 
 // Rewind sets the newest event time of every stream back.
@@ -55,14 +69,16 @@ type Silence struct {
 	Since int64
 	// Clock is the event time up to which quiet streams are certified at least.
 	Clock int64
+	// Now is the event time at which the silence was observed.
+	Now int64
 }
 
 // Certify returns the frontiers that hold once everything sent so far has arrived. If some is true, unsent is the
 // oldest event time that is in no batch yet, and no low-water mark passes it.
 //
 // A quiet stream advances without readings: to s.Clock, or to the newest reading of the slowest stream that is not
-// quiet, whichever is later. others is the low-water mark of every stream that is not in the list, or 0 if there is
-// none.
+// quiet, whichever is later. If its readings usually come late, it trails s.Now by at least their delay. others is the
+// low-water mark of every stream that is not in the list, or 0 if there is none.
 func (f *Frontiers) Certify(unsent int64, some bool, s Silence) (list []wire.Frontier, others int64) {
 	// quiet is the event time to which the quiet streams advance.
 	quiet := s.Clock
@@ -86,7 +102,11 @@ func (f *Frontiers) Certify(unsent int64, some bool, s Silence) (list []wire.Fro
 	for i, x := range f.list {
 		low := x.newest
 		if s.Clock != 0 && x.heard <= s.Since {
-			low = max(low, quiet)
+			if delay := x.delays.usual(); delay > 0 {
+				low = max(low, min(s.Clock, s.Now-delay-delayMargin))
+			} else {
+				low = max(low, quiet)
+			}
 		}
 		list[i] = wire.Frontier{Stream: x.stream, MaxTime: x.newest, LowWater: min(low, unsent)}
 	}

@@ -309,11 +309,11 @@ func TestFrontiersNeverCertifyWhatIsUnsent(t *testing.T) {
 	}{
 		{"a batch", 0, false, Silence{}, "[{a 50 50} {b 100 100}] 0"},
 		{"a batch that leaves readings behind", 70, true, Silence{}, "[{a 50 50} {b 100 70}] 0"},
-		{"nothing arrives", 0, false, Silence{20, 200}, "[{a 50 200} {b 100 200}] 200"},
-		{"nothing arrives, something is unsent", 70, true, Silence{20, 200}, "[{a 50 70} {b 100 70}] 70"},
-		{"a is quiet, b is not and is ahead of the clock less its margin", 0, false, Silence{12, 80}, "[{a 50 100} {b 100 100}] 100"},
-		{"a is quiet, b lags", 0, false, Silence{12, 200}, "[{a 50 200} {b 100 100}] 200"},
-		{"none is quiet", 0, false, Silence{8, 40}, "[{a 50 50} {b 100 100}] 50"},
+		{"nothing arrives", 0, false, Silence{Since: 20, Clock: 200}, "[{a 50 200} {b 100 200}] 200"},
+		{"nothing arrives, something is unsent", 70, true, Silence{Since: 20, Clock: 200}, "[{a 50 70} {b 100 70}] 70"},
+		{"a is quiet, b is not and is ahead of the clock less its margin", 0, false, Silence{Since: 12, Clock: 80}, "[{a 50 100} {b 100 100}] 100"},
+		{"a is quiet, b lags", 0, false, Silence{Since: 12, Clock: 200}, "[{a 50 200} {b 100 100}] 200"},
+		{"none is quiet", 0, false, Silence{Since: 8, Clock: 40}, "[{a 50 50} {b 100 100}] 50"},
 	} {
 		list, others := f.Certify(c.unsent, c.some, c.quiet)
 		if got := fmt.Sprint(list, " ", others); got != c.want {

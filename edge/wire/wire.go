@@ -23,7 +23,7 @@ type Frontier struct {
 	// MaxTime is the newest event time that the agent has seen, in ns.
 	MaxTime int64
 	// LowWater says that no reading older than this is still unsent, in ns. It is never MaxInt64: for a quiet stream,
-	// an agent with an empty spool certifies its clock minus idle_after.
+	// an agent with an empty spool certifies its clock minus idle_after, or minus the usual delay of the readings.
 	LowWater int64
 }
 
