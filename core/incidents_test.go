@@ -145,6 +145,7 @@ var incidents = []incident{
 		a := s.newAgent()
 		a.cfg.Mappings[0].Time.From = "$.at"
 		a.cfg.Reduce.SQL = fmt.Sprintf(freezerStream, "") + lateSamples + failingCode
+		a.cfg.Reduce.Late = "drop"
 		a.start()
 		a.queue.Lost("overflow", 3)
 		a.sendSamples()

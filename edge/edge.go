@@ -122,6 +122,7 @@ func newAgent(cfg Config, opt Options) *Agent {
 		beat:  a.beat,
 
 		removed: a.conditions.retire,
+		merges:  func(m *wire.Merges) { a.reducer.takeMerges(m) },
 	}}
 	return a
 }

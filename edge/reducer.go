@@ -44,6 +44,7 @@ type reducer struct {
 
 	program  *reducesql.Program // decides which readings are samples
 	next     *reducesql.Program // replaces program between two groups, unless it is nil
+	merges   wire.Merges        // see merges.go
 	last     uint64             // the number of the last journal entry
 	lastAt   time.Time          // when that entry was queued
 	tickDue  bool               // the ticker has fired, and tick has not run yet
@@ -71,6 +72,8 @@ type reducer struct {
 	misses    missRun
 	unseen    reducesql.Unseen // the columns of program that no sample has had
 
+	// whyDropped says why late samples are dropped although the setting does not ask for that, or is "".
+	whyDropped string
 	// waitedUpTo is the last entry that had to wait because the SQL was stalled.
 	waitedUpTo uint64
 	// lateAfterWait is when such an entry last had late samples. That loss is reported as recent, however old the
@@ -119,6 +122,7 @@ func (a *Agent) openReducer(p *reducesql.Program) error {
 	r := &reducer{env: &a.env, intake: &a.intake, batcher: &a.batcher, durable: a.evaluateRows, program: p,
 		appends: make(chan func(), eventQueue), wake: make(chan struct{}, 1)}
 	r.changed = a.reduceChanged
+	r.loadMerges()
 	opt := reduce.Options{FS: fs, Spool: a.spool, QuotaBytes: a.cfg.Spool.QuotaBytes, Log: a.log}
 	if r.store, r.newest, err = reduce.Open(opt); err != nil {
 		return err
@@ -278,7 +282,7 @@ func (r *reducer) advance() {
 		r.program = r.next
 		r.next = nil
 		r.unseen = r.program.ColumnsRead()
-		r.append(&reduce.Entry{Setting: &r.program.Setting}, nil)
+		r.appendSetting()
 	}
 
 	if r.tickDue && r.intake.canTake() {

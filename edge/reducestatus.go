@@ -69,7 +69,7 @@ func (m *missRun) problem(now time.Time) string {
 	if m.last.Sub(m.since) < missAlertTime || now.Sub(m.last) > maxMissPause {
 		return ""
 	}
-	return "reduce: samples keep being lost: for reduce_late, set late: keep, or raise the DELAY; " +
+	return "reduce: samples keep being lost: for reduce_late, merge the rows in the core, or raise the DELAY; " +
 		"for reduce_failed, see decode_error"
 }
 
@@ -182,6 +182,9 @@ func (r *reducer) conditions() (list []condition.Condition) {
 	}
 	if r.view.Late > 0 {
 		late := r.lossCondition(condition.SamplesLost, r.view.Late)
+		if r.whyDropped != "" {
+			late.Message += "; late samples are not kept, because " + r.whyDropped
+		}
 		if r.lateAfterWait.After(late.Last) {
 			late.Last = r.lateAfterWait
 		}

@@ -62,6 +62,7 @@ type senderEvents struct {
 	beat  func()              // a heartbeat should go with the batch that is being sent
 
 	removed func(*wire.Conditions) // devices were retired or forgotten
+	merges  func(*wire.Merges)     // the core has said which streams it merges
 }
 
 // open continues the session that the spool holds.
@@ -124,6 +125,9 @@ func (s *sender) linkMessage(from *link, m wire.Message) {
 		return
 	case *wire.Conditions:
 		s.on.removed(m)
+		return
+	case *wire.Merges:
+		s.on.merges(m)
 		return
 	case *wire.Level:
 		from.level = m.Level

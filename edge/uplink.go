@@ -368,6 +368,7 @@ func (u *uplink) dial(ctx context.Context, addr string) dialResult {
 
 	offer := wire.AgentFeatures(time.Duration(u.linger.Load()))
 	header := wire.AskLevel(offer.AddTo(http.Header{}))
+	wire.AskMerges(header)
 	if u.keepsClocks.Load() {
 		wire.SayKeepsClocks(header)
 	}

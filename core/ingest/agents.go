@@ -132,6 +132,7 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	x := &session{server: s, conn: conn, cancel: cancel, features: features, wake: make(chan struct{}, 1)}
 	x.asksLevel = wire.AsksLevel(r.Header)
+	x.asksMerges = wire.AsksMerges(r.Header)
 	x.keepsClocks = wire.KeepsClocks(r.Header)
 	x.parks = wire.ParksOnStop(r.Header)
 	if s.Expiry != nil {

@@ -3,6 +3,7 @@ package ingest
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"sync/atomic"
 
 	"signalbox/core/fsm"
@@ -22,7 +23,9 @@ type fleetState struct {
 	keepsClocks bool                        // see wire.SayKeepsClocks
 	level       int                         // the feature level that the agent was last told
 
-	reduction *wire.Reduction // the last one that the agent has sent
+	reduction  *wire.Reduction // the last one that the agent has sent
+	asksMerges bool            // see wire.AskMerges
+	merges     *wire.Merges    // the last ones that the agent was told
 }
 
 // acceptFeatures adds the features that this node accepts to the response headers of an agent's handshake.
@@ -112,6 +115,7 @@ func (x *session) syncFleetState() {
 		x.level = level
 		x.push(&wire.Level{Level: level})
 	}
+	x.offerMerges()
 
 	// Offer a managed agent each version of its configuration and rules once. It downloads them with Fetch.
 	if !report.Managed {
@@ -127,6 +131,18 @@ func (x *session) syncFleetState() {
 			x.push(x.offered[part])
 		}
 	}
+}
+
+// offerMerges tells an agent with SQL which streams the core merges, if that has changed.
+func (x *session) offerMerges() {
+	merges := x.server.Machine.Desired().Merges
+	if !x.asksMerges || x.reduction == nil || merges == x.merges {
+		return
+	}
+	if !reflect.DeepEqual(merges, x.merges) {
+		x.push(merges)
+	}
+	x.merges = merges
 }
 
 // caughtUp reports whether this node has applied the agent's Hello. A node that lags could roll the agent back to an

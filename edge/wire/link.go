@@ -48,8 +48,8 @@ const (
 const MaxResentInFlight = MaxHashes
 
 // Message is one message of the agent link: *Hello, *Welcome, *BatchMessage, *Ack, *Expect, *Conflict, *Heartbeat,
-// *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch, *Chunk, *Estimates, *Level, *Trusted, *CABundle, *Reduction
-// or *Conditions.
+// *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch, *Chunk, *Estimates, *Level, *Trusted, *CABundle, *Reduction,
+// *Conditions or *Merges.
 type Message interface {
 	Record
 	kind() byte
@@ -79,6 +79,7 @@ const (
 	kindCABundle   // only after Trusted
 	kindReduction  // only after AcceptReduction
 	kindConditions // only after AcceptConditions
+	kindMerges     // only after AskMerges
 )
 
 // SeqHash names a batch by sequence and content.
@@ -261,6 +262,7 @@ var messages = map[byte]func() Message{
 	kindCABundle:   empty[CABundle],
 	kindReduction:  empty[Reduction],
 	kindConditions: empty[Conditions],
+	kindMerges:     empty[Merges],
 }
 
 func empty[T any, P interface {

@@ -11,7 +11,7 @@ type Reduce struct {
 	SQL         string   `yaml:"sql" help:"streams that stay on the agent, and streaming tables that it sends instead"`
 	Send        []string `yaml:"send" help:"the tables and raw streams to send; empty = all tables"`
 	MemoryBytes int64    `yaml:"memory_bytes" help:"state per sent table, beyond which the SQL is suspended; 0 = 8 MiB"`
-	Late        string   `yaml:"late" json:",omitempty" help:"keep sends further rows for late samples; empty = drop"`
+	Late        string   `yaml:"late" json:",omitempty" help:"keep sends further rows for late samples, and drop reports them as lost; empty = keep if the core merges such rows"`
 }
 
 // Reduction is the state of the SQL on an agent. It is sent on each new connection and when it changes, and the core

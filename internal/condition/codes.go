@@ -147,7 +147,7 @@ var infoByCode = map[Code]Info{
 			" agent, set `park_on_stop`."},
 	SamplesLost: {Class: Lost, Kind: Event,
 		Meaning: "Samples came too late for the SQL on an agent.",
-		Remedy:  "Set `late: keep` in `reduce`, or raise the `DELAY`."},
+		Remedy:  "Merge its rows in the core and remove `late: drop` from `reduce`, or raise the `DELAY`."},
 
 	StateLimit: {Class: Wrong, Kind: Event,
 		Meaning: "A table or rule has reached a limit of its state, and rejects rows with new keys.",

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"signalbox/edge/reduce/reducesql"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
@@ -26,6 +27,8 @@ type Bundle struct {
 // Desired is what agents should run under one version of the declarations. It is safe for concurrent use.
 type Desired struct {
 	Restore Restore
+	// Merges tells agents with SQL which streams may get partial rows.
+	Merges *wire.Merges
 
 	// rules and layers compute their results on the first call.
 	rules  func() Bundle
@@ -54,6 +57,7 @@ func Capture(e *engine.Engine) *Desired {
 	functions := &ddl.Catalog{Documents: e.Documents(ddl.KindFunction)}
 
 	return &Desired{
+		Merges: reducesql.CoreMerges(e.Declared()),
 		rules: sync.OnceValue(func() Bundle {
 			body, err := program.Encode()
 			return bundle("", body, err)

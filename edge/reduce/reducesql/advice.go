@@ -17,9 +17,9 @@ import (
 func (p *Program) Advice(core *ddl.Catalog) (warnings []string) {
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
 
-	if p.Setting.Late == "" && slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.first.node != nil }) {
-		warn("reduce drops late samples, such as those of a slow clock or after a bridge outage; set late: keep and " +
-			"merge the rows in the core (see docs/reduce.md), or set late: drop")
+	if _, why := p.LatePolicy(CoreMerges(core)); why != "" {
+		warn("reduce drops late samples, such as those of a slow clock or after a bridge outage, because %s; send "+
+			"rows that the core merges (see docs/reduce.md), or set late: drop", why)
 	}
 
 	for _, r := range p.catalog.Relations {

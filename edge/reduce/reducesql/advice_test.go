@@ -22,7 +22,7 @@ func TestAdvice(t *testing.T) {
 	const windows = "window.start AS time, id" + from + "GROUP BY window(time, '1 minute'), id"
 	sessions := strings.ReplaceAll(windows, "window", "session_window")
 	for _, c := range []struct{ late, query, want string }{
-		{"", windows, "set late: keep"},
+		{"", windows, "drops late samples"},
 		{"", "time FROM STREAM can", "[]"},
 		{LateDrop, windows + " HAVING count(*) > 1", "[]"},
 		{LateKeep, windows + " HAVING count(*) > 1", "each partial row"},

@@ -14,7 +14,7 @@ const (
 	LateKeep = "keep"
 )
 
-// KeepsLate reports whether late samples are kept instead of dropped.
+// KeepsLate reports whether the setting says to keep late samples. For its default, see LatePolicy.
 func (p *Program) KeepsLate() bool { return p.Setting.Late == LateKeep }
 
 // DeviceColumns returns the columns that distinguish the devices of a stream: its key, or else all its string columns.
