@@ -14,10 +14,10 @@ import (
 // readings, so a crash or a power cut keeps both or neither. If the broker has not got the acknowledgement by then, it
 // redelivers the message, and the next process drops it.
 //
-// A receipt is stored as one little-endian word: the packet ID in the high 16 bits, and a value in the others. Each run
-// of receipts ends with a trailer, whose packet ID is 0. Its value has the number of the last receipt, and a tag of the
-// broker's session in the low byte. The numbers order the receipts of the spool and of the journal of samples. A log
-// that has lost its beginning stays readable.
+// A receipt is stored as one little-endian word: the packet ID in the high 16 bits, and the fingerprint in the others.
+// Each run of receipts ends with a trailer, whose packet ID is 0. Its other bits have the number of the last receipt,
+// and a tag of the broker's session in the low byte. The numbers order the receipts of the spool and of the journal of
+// samples. A log that has lost its beginning stays readable.
 const (
 	valueBits = 48
 	valueMask = 1<<valueBits - 1
@@ -31,6 +31,9 @@ const (
 	minInOrderFraction = 0.9
 	maxPacketID        = 1<<16 - 1
 )
+
+// fingerprint returns 16 bits of the hash of a message's topic, followed by 32 bits of the hash of the whole message.
+func fingerprint(topic, hash uint64) uint64 { return uint64(uint16(topic))<<32 | uint64(uint32(hash)) }
 
 // ReceiptStore is where the agent keeps receipts.
 type ReceiptStore struct {
@@ -48,7 +51,7 @@ type receipt struct {
 	number  uint64
 	session uint8
 	id      uint16
-	hash    uint64
+	hash    uint64 // the fingerprint
 }
 
 // receipts numbers the receipts of a process.
@@ -59,6 +62,15 @@ type receipts struct {
 
 	// firstConn is the connection that started the broker's current session, or 0 if an earlier process started it.
 	firstConn uint64
+
+	// lastStored has the fingerprint of the last message that earlier processes have stored, by the topic's 16 bits.
+	// A topic is removed when this process takes a message of it.
+	lastStored map[uint16]uint64
+}
+
+// isLastStored reports whether a message is the last one of its topic that an earlier process has stored. r may be nil.
+func (r *receipts) isLastStored(topic, hash uint64) bool {
+	return r != nil && r.lastStored[uint16(topic)] == fingerprint(topic, hash)
 }
 
 // give appends a receipt to a run.
@@ -114,7 +126,7 @@ func decodeReceipts(logs [][]byte) (all []receipt) {
 // names the file of an earlier release.
 func openReceipts(path string, store ReceiptStore) (*receipts, map[uint16]*entry, error) {
 	all := decodeReceipts(store.Logs)
-	r := &receipts{add: store.Add}
+	r := &receipts{add: store.Add, lastStored: map[uint16]uint64{}}
 	if len(all) > 0 {
 		r.last = all[len(all)-1].number
 		r.session = all[len(all)-1].session
@@ -123,6 +135,11 @@ func openReceipts(path string, store ReceiptStore) (*receipts, map[uint16]*entry
 	converted, err := r.convertFile(path, store.End)
 	if converted != nil {
 		all = decodeReceipts([][]byte{converted})
+	}
+	for _, x := range all {
+		if x.hash != 0 {
+			r.lastStored[uint16(x.hash>>32)] = x.hash
+		}
 	}
 	return r, durableMessages(all), err
 }
@@ -194,7 +211,7 @@ func (s *Source) Receipts(msgs []source.Message) (run []byte) {
 	give := func(e *entry) {
 		// The messages of a lost session are never redelivered, so they need no receipt.
 		if e.conn >= s.receipts.firstConn {
-			run = s.receipts.give(run, e.id, e.hash)
+			run = s.receipts.give(run, e.id, fingerprint(e.topic, e.hash))
 			e.receipt = s.receipts.last
 		}
 	}

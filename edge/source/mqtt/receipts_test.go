@@ -114,6 +114,30 @@ func TestANewSessionEndsTheReceiptsOfBothLogs(t *testing.T) {
 	}
 }
 
+type retained struct{ message }
+
+func (retained) Retained() bool { return true }
+
+// The process ends without writing its file of topics. The broker then sends the topic's retained message.
+func TestARetainedMessageCountsOnceAfterAPowerCut(t *testing.T) {
+	for id, want := range map[uint16]int{2: 0, 1: 1, 3: 1} { // the ID is also the payload
+		var disk receiptDisk
+		s := disk.source(t, "")
+		s.receive(0, message{id: 1})
+		s.receive(0, message{id: 2})
+		disk.add(s.Receipts(s.Take(nil, 2, 100)))
+
+		s = disk.source(t, "")
+		s.forgetBefore(1)
+		for range 2 {
+			s.receive(0, retained{message{id: id}})
+		}
+		if got := len(s.Take(nil, 2, 100)); got != want {
+			t.Errorf("message %d is taken %d times, want %d", id, got, want)
+		}
+	}
+}
+
 // The receipts that were stored before a rollback are outdated, and those of the earlier release apply instead.
 func TestTheFileOfAnEarlierReleaseIsConverted(t *testing.T) {
 	disk := receiptDisk{end: StoredEnd{NextRecord: 5, Epoch: 2, NextSeq: 5, LastEntry: 4}}

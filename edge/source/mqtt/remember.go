@@ -71,8 +71,7 @@ func (s *Source) saveTopics() {
 }
 
 // addTopics appends records to the topics file, in case this process is killed before saveTopics runs. Only messages
-// that arrived as retained are written this early. For other topics, the last message may be counted again after a
-// kill.
+// that arrived as retained are written this early. For other topics, the next process relies on the receipts.
 func (s *Source) addTopics(b []byte) {
 	if s.topicsFile != nil && len(b) > 0 {
 		_, _ = s.topicsFile.Write(b)

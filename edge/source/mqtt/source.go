@@ -49,8 +49,9 @@ const (
 // entry tracks a QoS 1 message, so that it can be acknowledged and its redelivery recognized. The entry is forgotten
 // when its packet ID is used for another message, or when a redelivery is no longer expected.
 type entry struct {
-	id   uint16 // packet ID
-	hash uint64 // hash of the topic and the payload; only the bits of valueMask if it comes from a receipt
+	id    uint16 // packet ID
+	hash  uint64 // hash of the topic and the payload; only the low 32 bits if it comes from a receipt
+	topic uint64 // hash of the topic
 
 	conn    uint64    // the connection that last delivered the message
 	ack     func()    // sends the PUBACK on that connection; nil once doneAt is set
@@ -249,7 +250,8 @@ func (s *Source) receive(conn uint64, m paho.Message) bool {
 	hash := xxh3.Hash(m.Payload()) ^ topic
 
 	// Each subscription brings the retained messages again. One that has been seen is not a second reading.
-	if m.Retained() && s.topics[topic] == hash {
+	if m.Retained() && (s.topics[topic] == hash || s.receipts.isLastStored(topic, hash)) {
+		s.noteLastMessage(topic, hash)
 		s.stats.Retained++
 		if s.Known != nil && !marker.Is(m.Topic(), m.Payload()) {
 			s.Known(m.Topic())
@@ -285,7 +287,7 @@ func (s *Source) receive(conn uint64, m paho.Message) bool {
 		}
 
 		s.observePacketID(m.MessageID())
-		e := &entry{id: m.MessageID(), hash: hash, conn: conn, ack: m.Ack}
+		e := &entry{id: m.MessageID(), hash: hash, topic: topic, conn: conn, ack: m.Ack}
 		msg.Mark = e
 		s.entries[m.MessageID()] = e
 
@@ -360,6 +362,9 @@ func (s *Source) observePacketID(id uint16) {
 
 // noteLastMessage remembers the hash of a topic's last message, for up to maxTopics topics.
 func (s *Source) noteLastMessage(topic, hash uint64) {
+	if s.receipts != nil {
+		delete(s.receipts.lastStored, uint16(topic))
+	}
 	if _, ok := s.topics[topic]; ok || len(s.topics) < maxTopics {
 		s.topics[topic] = hash
 	} else {
@@ -375,7 +380,7 @@ func (s *Source) findRedelivered(m paho.Message, hash uint64) *entry {
 		return nil
 	}
 
-	if e := s.entries[m.MessageID()]; e != nil && e.hash&valueMask == hash&valueMask {
+	if e := s.entries[m.MessageID()]; e != nil && uint32(e.hash) == uint32(hash) {
 		return e
 	}
 
