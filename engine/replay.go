@@ -223,3 +223,15 @@ func (p *Plan) Inputs(tables []string) []string {
 func (e *Engine) Revise() *Input {
 	return &Input{Index: e.lastIndex, Time: e.tick + e.opt.ReviseEvery, Clock: e.now()}
 }
+
+// StopWaiting returns an input after which the tables of a branch wait for no agent that is behind.
+func (e *Engine) StopWaiting() *Input {
+	in := &Input{Index: e.lastIndex, Time: e.tick, Clock: e.now()}
+	for _, r := range e.cat.list {
+		if r.certified && len(r.agents.Behind) > 0 {
+			in.Certified = append(in.Certified, Certified{Stream: r.Name, LowWater: r.lowWater,
+				AgentsComplete: r.agents.Complete, AgentsExpected: r.agents.Expected})
+		}
+	}
+	return in
+}

@@ -301,6 +301,12 @@ func (t *task) replayRows(ctx context.Context, p *job.Pass, catalog *engine.Plan
 		}
 	}
 
+	// The live tables have emitted these rows. An agent that is behind now must not hold them back in the replay, or
+	// they would be deleted.
+	if replacesOnlyClosedRows(p) {
+		err = run.Apply(ctx, run.Engine.StopWaiting())
+	}
+
 	// Flush the delayed revisions. Each table in a chain may delay those of its input, so this takes a round per table.
 	for range catalog.Inputs(p.Names()) {
 		if p.RowsOnly || run.Engine.Needs().Columnar {
@@ -315,4 +321,10 @@ func (t *task) replayRows(ctx context.Context, p *job.Pass, catalog *engine.Plan
 		}
 	}
 	return err
+}
+
+// replacesOnlyClosedRows reports whether a pass replaces a range of rows that the live state no longer has.
+func replacesOnlyClosedRows(p *job.Pass) bool {
+	grafts := slices.ContainsFunc(p.Tables, func(x job.Table) bool { return !x.Graft.Empty() })
+	return p.RowsOnly && p.Read.To != 0 && !grafts
 }
