@@ -180,6 +180,28 @@ func TestAShortRecentBacklogIsACondition(t *testing.T) {
 	})
 }
 
+func TestABacklogThatIsRepairedIsNoCondition(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newVirtualSite(t)
+		s.open()
+		s.send(backlog(5))
+		s.sendFor(4*time.Minute, healthyFreezers)
+		s.fires()
+		s.answers("SELECT sum(n) FROM minutes WHERE start < now() - INTERVAL 2 DAYS", "[[5]]")
+	})
+}
+
+func TestABacklogIsAConditionOnANodeThatCannotRepair(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newVirtualSite(t)
+		s.cfg.History.Keep = 0
+		s.open()
+		s.send(backlog(5))
+		s.sendFor(3*time.Minute, healthyFreezers)
+		s.fires(condition.LateRowsMissed)
+	})
+}
+
 func TestSlightlyLateRowsAreAConditionOnceTheyLast(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newVirtualSite(t)

@@ -84,6 +84,7 @@ var incidents = []incident{
 	{"tables", func(s *virtualSite) string {
 		s.cfg.MaxKeys = 50
 		s.open()
+		s.apply("a.sql", fmt.Sprintf(freezerStream, ", late_data 'report'"))
 		s.apply("b.sql", staleTotals)
 		s.sendFor(3*time.Minute, healthyFreezers)
 		s.send(backlog(5) + fmt.Sprintln("f,id=F1 celsius=-19", time.Now().Add(-2*time.Minute).UnixNano()))
@@ -245,6 +246,7 @@ var incidents = []incident{
 	}}}},
 	{"input advice", func(s *virtualSite) string {
 		s.open()
+		s.apply("a.sql", fmt.Sprintf(freezerStream, ", late_data 'report'"))
 		s.apply("b.sql", failingCode)
 		a := s.newAgent()
 		a.cfg.Mappings[0].Columns[2].Type = "BIGINT"

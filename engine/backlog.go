@@ -1,12 +1,14 @@
 package engine
 
 import (
+	"hash/fnv"
 	"math"
 	"slices"
 	"strings"
 
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
@@ -22,26 +24,53 @@ const (
 	BacklogGap = 3600 * 1_000_000
 	// maxBacklogs is how many unclaimed backlogs a table may have. Further rows extend the nearest one.
 	maxBacklogs = 16
-	// maxBacklogValues bounds the agents of a backlog, and the values of each of its Groups.
+	// maxBacklogValues bounds the agents of a backlog, its hashes, and the values of each of its Groups.
 	maxBacklogValues = 1024
 )
 
 // Backlog summarizes late rows of a table that wait for a repair, which is a job that recomputes their time range from
-// history. Rows are repaired if their stream declares late_data 'repair', or if an agent's SQL has held them back.
+// history. See closedrows.go for the tables that are repaired.
 //
 // Each missed row is counted either in one backlog of its table or in the table's warning (relation.lateRows). A job
 // claims backlogs when it begins, and later rows go to new backlogs. When the job finishes, the part that it could not
 // recompute moves to the warning. If it ends without finishing, the backlogs stay for the next job.
 type Backlog struct {
 	Missed
-	Table            string   // only set by Engine.Backlogs
 	Arrived, Updated int64    // when the first and the last row arrived, µs
 	Agents           []string // some of the agents that sent the rows, sorted
 	// Groups lists the values that the rows have in the columns of Traits.Keys. A column with too many values is
 	// omitted.
 	Groups []Groups
 
+	// Engine.Backlogs sets Table, and Requested if a stream of that table declares late_data 'repair'.
+	Table     string
+	Requested bool
+
 	claimed bool
+	// hashes identifies the distinct readings, and is sorted. It is nil if they are too many or unknown. It is not
+	// stored, so it may decide only when a repair starts.
+	hashes []uint64
+}
+
+// Repeats reports whether every row of b is known to equal a reading of an earlier backlog.
+func (b *Backlog) Repeats(earlier *Backlog) bool {
+	return b.hashes != nil && !slices.ContainsFunc(b.hashes, func(hash uint64) bool {
+		_, found := slices.BinarySearch(earlier.hashes, hash)
+		return !found
+	})
+}
+
+// addHash adds a reading to the hashes.
+func (b *Backlog) addHash(x *stream.Refused) {
+	h := fnv.New64a()
+	h.Write([]byte(text.RowJSON(x.Schema, x.Row)))
+	if i, found := slices.BinarySearch(b.hashes, h.Sum64()); !found {
+		b.hashes = slices.Insert(b.hashes, i, h.Sum64())
+	}
+
+	if len(b.hashes) > maxBacklogValues {
+		b.hashes = nil
+	}
 }
 
 func (b *Backlog) saveOrLoad(f *codec.Fields) {
@@ -52,6 +81,7 @@ func (b *Backlog) saveOrLoad(f *codec.Fields) {
 
 func (b Backlog) clone() Backlog {
 	b.Agents = slices.Clone(b.Agents)
+	b.hashes = slices.Clone(b.hashes)
 	b.Groups = lists.Map(b.Groups, func(g Groups) Groups { return Groups{g.Column, slices.Clone(g.Values)} })
 	return b
 }
@@ -74,6 +104,7 @@ func (b *Backlog) merge(other Backlog) {
 	}
 
 	b.add(other.Missed)
+	b.hashes = nil
 	b.Groups = slices.DeleteFunc(b.Groups, func(g Groups) bool { return other.Values(g.Column) == nil })
 	for i, g := range b.Groups {
 		all := slices.Concat(g.Values, other.Values(g.Column))
@@ -94,16 +125,14 @@ func (r *relation) missed() Missed {
 // lateSource describes the late rows that a table gets from one input.
 type lateSource struct {
 	schema *column.Schema
+	// isStream says that the rows are readings, and not the output of a table or an operator.
+	isStream bool
 	// streams are the streams behind the input whose late data is repaired.
 	streams []*relation
 	// keys are the group keys of the table.
 	keys []GroupKey
 	// ordinal maps GroupKey.InStream to the position of that key in schema.
 	ordinal map[string]int
-}
-
-func (c *catalog) lateSource(r *relation, schema *column.Schema) *lateSource {
-	return c.lateSourceOf(c.repairingStreams(c.inputsOf(r, schema)), r, schema)
 }
 
 // inputsOf names the inputs of a table from which its late rows with a schema may stem.
@@ -114,13 +143,14 @@ func (c *catalog) inputsOf(r *relation, schema *column.Schema) []string {
 	return r.Reads // the rows of an operator
 }
 
-func (c *catalog) lateSourceOf(streams []*relation, r *relation, schema *column.Schema) *lateSource {
+func (c *catalog) lateSource(streams []*relation, r *relation, schema *column.Schema) *lateSource {
 	source := &lateSource{schema: schema, streams: streams}
 	input := c.find(schema.Name)
 	if input == nil || streams == nil {
 		return source
 	}
 
+	source.isStream = input.Kind == ddl.KindStream
 	source.keys = c.groupKeys(r)
 	source.ordinal = map[string]int{}
 	for _, key := range source.keys {
@@ -129,17 +159,6 @@ func (c *catalog) lateSourceOf(streams []*relation, r *relation, schema *column.
 		}
 	}
 	return source
-}
-
-// repairingStreams lists the streams with late_data 'repair' among the named relations and their inputs. It returns nil
-// if there are none.
-func (c *catalog) repairingStreams(names []string) (streams []*relation) {
-	for _, s := range c.streams(names, nil) {
-		if s.RepairsLateData {
-			streams = append(streams, s)
-		}
-	}
-	return streams
 }
 
 // addToBacklog counts the late row x in the backlog that is nearest to its event time. now is when the row arrived.
@@ -154,6 +173,12 @@ func (r *relation) addToBacklog(source *lateSource, x *stream.Refused, now int64
 		b.Arrived = now
 		b.Groups = lists.Map(source.keys, func(key GroupKey) Groups { return Groups{Column: key.InStream} })
 	}
+	if source.isStream && (b.Rows == 0 || b.hashes != nil) {
+		b.addHash(x)
+	} else {
+		b.hashes = nil
+	}
+
 	b.add(row)
 	b.Updated = now
 	if x.Origin.Agent != "" && len(b.Agents) < maxBacklogValues {
@@ -212,6 +237,7 @@ func (e *Engine) Backlogs() (all []Backlog) {
 	for _, r := range e.cat.list {
 		for _, b := range cloneBacklogs(r.backlogs) {
 			b.Table = r.Name
+			b.Requested = e.cat.repairingStreams(r.Reads) != nil
 			all = append(all, b)
 		}
 	}
@@ -290,13 +316,19 @@ func (p *Plan) inheritLateReadings() {
 		if r.Kind != ddl.KindStreaming || r == p.was.find(r.Name) || !r.pipe.Stateful() {
 			continue
 		}
-		for _, s := range p.next.repairingStreams(r.Reads) {
+
+		streams := p.next.repairingStreams(r.Reads)
+		if p.next.repairsByDefault(r, feature.At(p.level)) {
+			streams = p.next.streams(r.Reads, nil)
+		}
+		for _, s := range streams {
 			r.extendSorted(s.repaired.Times())
 		}
 	}
 }
 
-// followLateData turns warnings into backlogs when a stream begins to repair late data, and back when it stops.
+// followLateData turns warnings into backlogs when a stream gains late_data 'repair', and backlogs into warnings when
+// their table is no longer repaired.
 func (p *Plan) followLateData() {
 	for _, r := range p.next.list {
 		if r.Kind != ddl.KindStreaming {
@@ -305,8 +337,10 @@ func (p *Plan) followLateData() {
 
 		streams := p.next.repairingStreams(r.Reads)
 		hasHeldRows := len(r.backlogs) > 0 && streams == nil && p.was.repairingStreams(r.Reads) == nil
-		switch {
-		case hasHeldRows && feature.At(p.level).Has(feature.HeldRowRepairs) && p.next.repairsHeldRows(r):
+		switch features := feature.At(p.level); {
+		case streams == nil && p.next.repairsByDefault(r, features):
+			// The backlogs stay, and what was reported remains so until a refresh.
+		case hasHeldRows && hasHeldRowRepairs(features) && p.next.repairsHeldRows(r):
 			// These backlogs are for rows that an agent has held back, and do not depend on late_data. They stay.
 		case streams == nil:
 			// No stream is repaired, so the backlogs become a warning.

@@ -70,6 +70,7 @@ func (p *Plan) newBranch(o BranchOptions, statics map[*relation]func() *column.B
 	b := New(opt)
 	b.isBranch = true
 	b.branch = o
+	b.reportedUpTo = p.e.reportedUpTo
 	b.ShareJoins(p.e)
 
 	rules := slices.DeleteFunc(slices.Clone(cat.Rules), func(r *ddl.Rule) bool { return !slices.Contains(names, r.ID()) })

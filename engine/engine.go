@@ -190,6 +190,9 @@ type Engine struct {
 	clock     int64  // Input.Clock of the current or last entry, or 0 if it had none
 	ended     bool   // whether some entry had Input.End
 
+	// reportedUpTo is the last entry before feature.DefaultRepairs began; see streamsRepairedFor.
+	reportedUpTo uint64
+
 	// isBranch is set in an engine that Plan.NewBranch has made, and branch then has its options.
 	isBranch bool
 	branch   BranchOptions

@@ -12,10 +12,15 @@ import (
 
 // SQL that runs on an agent can hold a row back for longer than its query text implies. An example is a long session
 // that is dated by its start. Watermarks do not wait for such a held row. It is late by design, so the tables that miss
-// it are repaired even if the stream does not declare late_data.
+// it are repaired even if the stream does not declare late_data. From feature.DefaultRepairs on, such a row is like any
+// other late row.
 
 // heldRowSlack (µs) is how much older than the agent's hold time a held row may be, to allow for delays on the uplink.
 const heldRowSlack = 3600 * 1_000_000
+
+func hasHeldRowRepairs(features feature.At) bool {
+	return features.Has(feature.HeldRowRepairs) && !features.Has(feature.DefaultRepairs)
+}
 
 // SetUnawaited sets the callback that reports whether the SQL on an agent has held rows of a stream for longer than
 // watermarks wait. The requirements of SetHolds apply.
@@ -28,7 +33,7 @@ func (e *Engine) SetUnawaited(unawaited func(stream, agent string) bool) {
 // streamsHolding decides whether the late row x is a held row for which the table r is repaired. If so, it returns the
 // streams that the row may come from; otherwise nil. The row's agent must hold rows of all these streams.
 func (e *Engine) streamsHolding(r *relation, x *stream.Refused) []*relation {
-	if e.unawaited == nil || e.hold == nil || !e.features().Has(feature.HeldRowRepairs) {
+	if e.unawaited == nil || e.hold == nil || !hasHeldRowRepairs(e.features()) {
 		return nil
 	}
 

@@ -46,6 +46,9 @@ func (e *Engine) Raise(level int) {
 		// An error is harmless: a key without a result gets one with the next change of its table.
 		_ = e.alerts.RecordResults()
 	}
+	if begins(feature.DefaultRepairs) {
+		e.reportedUpTo = e.lastIndex
+	}
 	if e.features().Has(feature.TableUpgrades) && level > was && len(e.cat.list) > 0 {
 		// This cannot fail, because a declaration that has no new plan keeps the one that runs.
 		if err := e.adoptCurrentPlans(); err != nil {

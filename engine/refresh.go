@@ -158,12 +158,12 @@ func (e *Engine) noteMissed(r *relation, late []stream.Refused) {
 		}
 
 		if source == nil || source.schema != x.Schema {
-			source = e.cat.lateSource(r, x.Schema)
+			source = e.cat.lateSource(e.streamsRepairedFor(r, e.cat.inputsOf(r, x.Schema)), r, x.Schema)
 		}
 		if source.streams != nil {
 			r.addToBacklog(source, x, e.now())
 		} else if streams := e.streamsHolding(r, x); streams != nil {
-			r.addToBacklog(e.cat.lateSourceOf(streams, r, x.Schema), x, e.now())
+			r.addToBacklog(e.cat.lateSource(streams, r, x.Schema), x, e.now())
 		} else {
 			r.lateRows.add(Missed{1, x.Time, x.Time})
 		}

@@ -349,6 +349,9 @@ func (e *Engine) saveOrLoad(f *codec.Fields) {
 	f.Pass(&e.lastIndex, &e.version, &e.tick, &e.ended,
 		&c.Entries, &c.Received, &c.Applied, &c.Late, &c.ExtraColumns, &c.ClockAhead,
 		&c.ResultsOut, &c.ResultsEvict, &c.RingEvict)
+	if e.features().Has(feature.DefaultRepairs) {
+		f.Pass(&e.reportedUpTo)
+	}
 
 	type reason struct {
 		name string

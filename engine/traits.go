@@ -190,6 +190,8 @@ func (r *relation) sorted() Period {
 // Traits are what a recomputation needs to know about a streaming table and the tables that it reads.
 type Traits struct {
 	Suspended bool
+	// Closed says that the declarations forbid repairs of the table.
+	Closed bool
 	// Bounded says that each row depends on a bounded range of event time.
 	Bounded bool
 	// Sessions says that there are session windows. They are an exception to Bounded, because they may have any length.
@@ -245,6 +247,7 @@ func (p *Plan) Traits(table string) Traits {
 	ordinal, _, _ := rows.Boundary()
 	t := Traits{Suspended: r.quota.Suspended, Missed: r.missed(), Sorted: Never(), StateFrom: math.MaxInt64}
 	t.Bounded = ordinal >= 0 && !rows.Partial && !rows.Assumed
+	t.Closed = p.next.staysClosed(r, feature.At(p.level))
 
 	// Combine the properties of the table with those of the tables that it reads.
 	below := p.next.withInputs([]string{table}, nil)

@@ -230,6 +230,8 @@ func coverageText(a *recompute.Action) string {
 // not accept.
 func (c *Catalog) backfill(ctx context.Context, b *backfill) (index uint64, err error) {
 	report, err := c.runner().Do(ctx, b.Command)
+	missed := c.Missed()
+	canRepair := c.sinks().Store.Queries != nil
 	for _, name := range b.Tables {
 		warn := func(r recompute.Refusals, why string) {
 			if r.Readings > 0 {
@@ -238,11 +240,9 @@ func (c *Catalog) backfill(ctx context.Context, b *backfill) (index uint64, err 
 			}
 		}
 
-		remedy := "signalbox refresh includes them"
-		for _, stream := range b.Catalog.Streams([]string{name}) {
-			if b.Catalog.Next.Find(stream).RepairsLateData {
-				remedy = "a repair will include them"
-			}
+		remedy := "a repair will include them"
+		if slices.ContainsFunc(missed, func(m MissedRows) bool { return m.Table == name && !m.Repairing }) || !canRepair {
+			remedy = "signalbox refresh includes them"
 		}
 
 		warn(report.Of(name).Late, "arrived too late for it ("+remedy+")")

@@ -44,8 +44,7 @@ func (c *Catalog) Run(ctx context.Context, current func() bool) {
 	<-ctx.Done()
 }
 
-// RunRepairs recomputes the rows that have missed readings of streams with late_data 'repair', until ctx ends. One node
-// of a cluster should run it.
+// RunRepairs recomputes the rows that have missed late readings, until ctx ends. One node of a cluster should run it.
 func (c *Catalog) RunRepairs(ctx context.Context) {
 	c.runner().RunRepairs(ctx, logging.OrDiscard(c.Log))
 	<-ctx.Done()

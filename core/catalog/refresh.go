@@ -235,11 +235,12 @@ func (m MissedRows) Remedy() string {
 	return remedy
 }
 
-// RepairConditions reports the tables that wait for a repair which has failed, or which this node cannot run.
+// RepairConditions reports the tables that wait for a repair which has failed, or which their stream asks for and this
+// node cannot run.
 func (c *Catalog) RepairConditions() (list []condition.Condition) {
 	for _, b := range c.State.Backlogs() {
 		why := c.local.RepairFailure(b.Table)
-		if c.History == nil || c.sinks().Store.Queries == nil {
+		if b.Requested && (c.History == nil || c.sinks().Store.Queries == nil) {
 			why = "late_data 'repair' needs history.keep and sqlite.enabled"
 		}
 		if why != "" {

@@ -120,7 +120,7 @@ func TestSamplesOfAParkedAgentJoinTheirSession(t *testing.T) {
 	}
 }
 
-func TestOnlyHeldRowsAreRepairedByDefault(t *testing.T) {
+func TestOnlyHeldRowsAreRepairedByDefaultAtLevel9(t *testing.T) {
 	const (
 		shifts = `CREATE STREAMING TABLE shifts AS SELECT session_window.end AS time, bus, sum(n) AS n
 			FROM STREAM door WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY session_window(time, '5 seconds'), bus;`
@@ -137,13 +137,13 @@ func TestOnlyHeldRowsAreRepairedByDefault(t *testing.T) {
 		age      int64
 		repaired []string
 	}{
-		"a long session":            {engine.Level, shifts, []int{0}, 90, []string{"shifts"}},
-		"a bill that may be closed": {engine.Level, overShifts("OPTIONS (allowed_lateness '1 day')"), []int{0}, 90, nil},
-		"a closed bill":             {engine.Level, countsBy("bills", strict, minute), []int{0}, 90, nil},
-		"a closed bill above":       {engine.Level, overShifts(strict), []int{0}, 90, nil},
-		"another agent":             {engine.Level, shifts, []int{1}, 90, nil},
-		"beside a reported row":     {engine.Level, shifts, []int{1, 0}, 90, nil},
-		"older than it has held":    {engine.Level, shifts, []int{0}, 7200, nil},
+		"a long session":            {9, shifts, []int{0}, 90, []string{"shifts"}},
+		"a bill that may be closed": {9, overShifts("OPTIONS (allowed_lateness '1 day')"), []int{0}, 90, nil},
+		"a closed bill":             {9, countsBy("bills", strict, minute), []int{0}, 90, nil},
+		"a closed bill above":       {9, overShifts(strict), []int{0}, 90, nil},
+		"another agent":             {9, shifts, []int{1}, 90, nil},
+		"beside a reported row":     {9, shifts, []int{1, 0}, 90, nil},
+		"older than it has held":    {9, shifts, []int{0}, 7200, nil},
 		"level 7":                   {7, shifts, []int{0}, 90, nil},
 	} {
 		w := newNetwork(t, c.level, 2, c.sql)

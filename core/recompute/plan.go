@@ -95,7 +95,7 @@ const (
 	AddRows
 	// ReplaceState replaces the whole state of the table, and its rows.
 	ReplaceState
-	// Refill recomputes replaced aggregates in the groups that have not ended.
+	// Refill recomputes replaced and added aggregates in the groups that have not ended.
 	Refill
 )
 
@@ -169,6 +169,8 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 			p.skip(t, "this node has no history")
 		case r.Cause == job.Backfill:
 			p.backfill(t)
+		case r.Cause == job.Repair && t.Closed:
+			p.skip(t, "its rows are closed")
 		default:
 			p.preferStored(t, p.fromHistory)
 		}

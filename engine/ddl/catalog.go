@@ -48,10 +48,10 @@ type Relation struct {
 	Senders    *Senders // nil if all agents may send readings
 	ParkedWhen Condition
 	Newest     int64 // the latest event time accepted, or 0
-	// RepairsLateData says that downstream tables are recomputed when readings come too late for them.
+	// RepairsLateData says that the stream declares late_data 'repair', so that even closed tables are recomputed when
+	// readings come too late for them.
 	RepairsLateData bool
-	// ReportsLateData says that the stream explicitly sets late_data 'report', so that not even the rows which an
-	// agent's SQL has held back cause a repair.
+	// ReportsLateData says that the stream declares late_data 'report', which closes the rows of its tables.
 	ReportsLateData bool
 
 	// Rows are the rows of a static table that a file owns. CurrentRows works for every static table.
@@ -88,6 +88,8 @@ type Relation struct {
 	bounded   []bool // see stream.Pipeline.Bounded
 	Suspended string // explains why the table takes no more rows, and what to do; empty while it runs
 
+	// DeclaresLateness says that the table has the option allowed_lateness, which closes its rows for good.
+	DeclaresLateness bool
 	// WasAppendOnly marks a table that began to declare revisions in an upgrade. It keeps its layout in sinks.
 	WasAppendOnly bool
 	// Expires says that the default retention applies to its EventTime. Tables of earlier releases have to opt in.

@@ -182,6 +182,7 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 		Keys:      keysOf(q.Root, *s.Level),
 		Changelog: changelog(q, opts.AllowedLateness, was),
 	}
+	r.DeclaresLateness = declaresLateness(st)
 	r.WasAppendOnly = was.WasAppendOnly && r.Changelog == plan.UpsertUntilFinal
 
 	// The event time is that of the query, or else that of the key, and must be a TIMESTAMP.

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"signalbox/engine/sql"
+	"signalbox/internal/feature"
 )
 
 // lateData is the option of a stream that says whether results which missed its late readings are repaired, or the
@@ -20,9 +21,12 @@ func readLateData(o sql.Option, r *Relation) error {
 }
 
 // lateDataChange describes the new value of late_data in the reason of a step.
-func (r *Relation) lateDataChange() string {
-	if r.RepairsLateData {
+func (r *Relation) lateDataChange(features feature.Set) string {
+	switch {
+	case r.RepairsLateData:
 		return "late readings repair its tables"
+	case !r.ReportsLateData && features.Has(feature.DefaultRepairs):
+		return "late readings repair its tables, except those that declare allowed_lateness"
 	}
 	return "late readings are only reported"
 }

@@ -398,7 +398,7 @@ func (p *planner) buildStreamOrStatic(old *Relation, st sql.Statement) (*Relatio
 	}
 	optsOut := old.ReportsLateData != r.ReportsLateData && p.features().Has(feature.HeldRowRepairs)
 	if old.RepairsLateData != r.RepairsLateData || optsOut {
-		changed = append(changed, r.lateDataChange())
+		changed = append(changed, r.lateDataChange(p.features()))
 	}
 	changed = append(changed, staticChanges(old.Definition, r.Definition)...)
 	if len(changed) == 0 && !old.sameCalls(r) {

@@ -49,6 +49,10 @@ func compareState(old, r *Relation, level int) (e Effect, reason string, m Conti
 	if feature.At(level).Has(feature.DeclaredCommands) {
 		sameOptions = sameOptions && old.lateOptions == r.lateOptions
 	}
+	if feature.At(level).Has(feature.DefaultRepairs) && old.DeclaresLateness != r.DeclaresLateness {
+		sameOptions = false // even the default value closes the rows
+	}
+
 	sameFrames := func(a, b *plan.Meaning) bool { return !feature.At(level).Has(feature.FrameEdits) || a.SameFrames(b) }
 	hidesFormats := feature.At(level).Has(feature.FormatOptions) && !feature.At(old.Planned).Has(feature.FormatOptions)
 	sameQuery := was.Same(is) && sameFrames(was, is)

@@ -385,4 +385,6 @@ const (
 	ImpliedWatermarks
 	// LateFeeds reports no lag for an agent that advances under two minutes behind, even without clock: keep.
 	LateFeeds
+	// DefaultRepairs repairs every table that has missed late readings, unless its rows are declared closed.
+	DefaultRepairs
 )

@@ -127,7 +127,7 @@ CREATE STREAMING TABLE total AS SELECT sum(p) AS p FROM STREAM x;` + revisable("
 	s.equals(ref.site) // forget does not undo the repair
 }
 
-func TestWithoutTheOptionNothingIsRepaired(t *testing.T) {
+func TestAClosedTableIsRepairedOnceItsStreamAsksForIt(t *testing.T) {
 	sql := revisable("x", "10 seconds", perBus)
 	s, ref := newFleet(t, sql), newFleet(t, sql)
 	s.edit(base, "")
@@ -293,7 +293,7 @@ func TestADeviceThatIsAlwaysLateIsRepairedInParts(t *testing.T) {
 		s.must(err)
 		jobs += len(tables)
 	}
-	s.drive(6).repair()
+	s.drive(60).repair()
 	s.holds("(SELECT sum(p) FROM x WHERE bus = 'slow') = 100")
 	if jobs != 3 {
 		t.Errorf("%d jobs in 100 seconds", jobs)

@@ -68,11 +68,14 @@ func (c *Collector) lateRowConditions(tables []engine.TableInfo, backlogs []fsm.
 	now time.Time) (list []condition.Condition) {
 	waiting := map[string]uint64{} // late rows that wait for a repair, by table
 	remedies := map[string]string{}
-	for _, b := range backlogs {
-		waiting[b.Table] += b.Rows
-	}
 	for _, m := range missed {
 		remedies[m.Table] = m.Remedy()
+	}
+	for _, b := range backlogs {
+		// Without a remedy, this node cannot repair. RepairFailing reports that only if the stream asks for repairs.
+		if b.Requested || remedies[b.Table] != "" {
+			waiting[b.Table] += b.Rows
+		}
 	}
 
 	for i := range tables {

@@ -15,7 +15,7 @@ type operation struct {
 	name    string
 	do      func(*site)
 	want    reference
-	repairs bool // the streams declare late_data 'repair'
+	repairs bool // the streams do not declare late_data 'report'
 	aged    bool // history has begun to expire
 	empty   bool // do declares the tables
 }

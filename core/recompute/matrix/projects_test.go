@@ -145,7 +145,7 @@ func readExample(t *testing.T, dir string) *project {
 // addScript takes the declarations of a script. A script that is one streaming query becomes a table.
 func (p *project) addScript(t *testing.T, text, name string) {
 	for _, declaration := range createKind.FindAllString(text, -1) {
-		p.schema += strings.Replace(declaration, ", late_data 'repair'", "", 1) + "\n"
+		p.schema += declaration + "\n"
 	}
 	if !strings.Contains(text, "CREATE ") && strings.Contains(text, " STREAM ") {
 		for p.has(name) {
@@ -254,8 +254,8 @@ var keyOption = regexp.MustCompile(`CREATE STREAM [^;]*OPTIONS \(key '[^']*'`)
 
 func (p *project) schemaFiles(repairs bool) []catalog.File {
 	schema := p.schema
-	if repairs {
-		schema = keyOption.ReplaceAllString(schema, "$0, late_data 'repair'")
+	if !repairs {
+		schema = keyOption.ReplaceAllString(schema, "$0, late_data 'report'")
 	}
 	files := []catalog.File{catalog.Text("schema.sql", schema)}
 	for _, name := range slices.Sorted(maps.Keys(p.rows)) {

@@ -31,8 +31,7 @@ func (p *Program) Advice(core *ddl.Catalog) (warnings []string) {
 	for _, t := range p.Tables {
 		if t.Sessions && !t.DatedByEnd && len(t.periods) == 0 {
 			warn("the core does not wait for the sessions of %s, so their rows revise its windows, its own "+
-				"sessions need a repair, and windows without allowed_lateness miss them; select session_window.end AS time, or give "+
-				"the core's stream late_data 'repair'", t.Name)
+				"sessions need a repair, and closed rows miss them; select session_window.end AS time", t.Name)
 		}
 		if p.KeepsLate() && t.judgesGroups {
 			warn("with late: keep, HAVING and OVER in %s judge each partial row of a window alone; "+

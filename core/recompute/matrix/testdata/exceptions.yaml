@@ -1,8 +1,12 @@
 # The cells of the matrix in which a table may differ from an undisturbed run, if the product warns and names it.
 # An entry applies to kinds of table (the rows of the table in docs/reference/history.md), to recipes, or else to all.
 
-- reason: Without late_data 'repair', closed rows stay closed. Status gives the command that recomputes them.
+- reason: With late_data 'report', closed rows stay closed. Status gives the command that recomputes them.
   operations: [report]
+
+- reason: The example declares allowed_lateness, which closes its rows.
+  operations: [repair, repair-aged]
+  recipes: [boardings]
 
 - reason: The database keeps rows that the lost edit wrote under other keys.
   operations: [restore]

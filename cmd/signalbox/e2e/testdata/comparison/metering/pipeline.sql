@@ -2,7 +2,7 @@ CREATE STREAM charger (time TIMESTAMP, id STRING, wh BIGINT) OPTIONS (key 'id');
 CREATE STREAM receipt (time TIMESTAMP, id STRING, wh BIGINT) OPTIONS (key 'id');
 CREATE STREAM quantity (time TIMESTAMP, id STRING, site STRING, kwh DOUBLE, volts DOUBLE)
 OPTIONS (key 'id');
-CREATE STREAM usage (time TIMESTAMP, id STRING, kwh DOUBLE) OPTIONS (key 'id');
+CREATE STREAM usage (time TIMESTAMP, id STRING, kwh DOUBLE) OPTIONS (key 'id', late_data 'report');
 CREATE STREAM event (time TIMESTAMP, id STRING, kwh DOUBLE) OPTIONS (key 'id');
 CREATE STREAM meter (time TIMESTAMP, id STRING, kwh DOUBLE) OPTIONS (key 'id');
 CREATE STREAM register (time TIMESTAMP, id STRING, kwh DOUBLE, tariff STRING) OPTIONS (key 'id');

@@ -1,0 +1,191 @@
+package backfilltest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"signalbox/core/fsm"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/internal/condition"
+	"signalbox/internal/feature"
+)
+
+const secondsPerDay = 24 * 3600
+
+var reporting = strings.Replace(base, "key 'bus'", "key 'bus', late_data 'report'", 1)
+
+// perMinute declares a table of passengers per minute over a stream or table with the columns time and passengers.
+func perMinute(name, options, input string) string {
+	return fmt.Sprintf("CREATE STREAMING TABLE %s %s AS SELECT window.start AS time, sum(passengers) AS passengers "+
+		"FROM STREAM %s WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY window(time, '1 minute');", name, options, input)
+}
+
+// afterWeekend has had 10 passengers in its first minute, which ended three days ago.
+func afterWeekend(t *testing.T, level int, sql string) *site {
+	s := newEmptySite(t, level, 1, func(o *engine.Options) { o.DefaultLateness = secondsPerDay * 1e6 })
+	s.begin()
+	s.edit(sql, "")
+	s.advance(15)
+	s.reading("b0", 10, 10)
+	for days := 1; days <= 3; days++ { // a step of over a day would be taken for a wrong clock
+		s.advance(days * secondsPerDay)
+	}
+	return s
+}
+
+// wait lets some seconds pass, and runs the repairs that are then due. It returns their number.
+func (s *site) wait(seconds int) (repairs int) {
+	s.t.Helper()
+	s.advance(int((s.clock-siteStart)/1e6) + seconds)
+	for ; ; repairs++ {
+		tables, err := s.Repair(s.t.Context())
+		if s.must(err); tables == nil {
+			return repairs
+		}
+	}
+}
+
+func (s *site) hasPassengers(table string, n int) {
+	s.t.Helper()
+	s.holds(fmt.Sprintf("(SELECT sum(passengers) FROM %s) = %d", table, n))
+}
+
+func TestLateReadingsRepairAllRowsThatAreNotClosed(t *testing.T) {
+	const closed = "OPTIONS (allowed_lateness '24 hours')"
+	for name, c := range map[string]struct {
+		stream, below, above string
+		reported             []string
+	}{
+		"no option":             {base, "", "", nil},
+		"a closed table":        {base, closed, "", []string{"below"}},
+		"a closed reader":       {base, "", closed, []string{"above", "top"}},
+		"a stream that reports": {reporting, "", "", []string{"below"}},
+		"a stream that repairs": {repairing, closed, closed, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sql := perMinute("below", "", "bus") + perMinute("above", "", "below") + perMinute("top", "", "above")
+			s := afterWeekend(t, engine.Level, sql)
+			s.edit(c.stream+perMinute("below", c.below, "bus")+perMinute("above", c.above, "below"), "")
+
+			s.reading("b1", 20, 30)
+			s.wait(6)
+			s.isSettled(c.reported...)
+
+			want := 40
+			for _, table := range []string{"below", "above", "top"} {
+				if slices.Contains(c.reported, table) {
+					want = 10
+				}
+				s.hasPassengers(table, want)
+			}
+		})
+	}
+}
+
+// The only agent that is left has sent nothing newer than the late reading, so a replay would still wait for it.
+func TestARepairKeepsRowsThatAnAgentWouldHoldBack(t *testing.T) {
+	days := strings.NewReplacer("1 minute", "1 day", "5 SECONDS", "23 HOURS").Replace(perMinute("x", "", "bus"))
+	s := newSite(t, 1, days)
+	s.reading("b0", 0, 10)
+	for range 3 {
+		s.clock += secondsPerDay * 1e6
+		s.send("depot0", trip("b0", "r", 0, 0))
+	}
+	s.add(fsm.RetireItem("depot0"))
+
+	s.add(fsm.GrantItem(&wire.Hello{Protocol: wire.Protocol, Agent: "new", Install: [16]byte{9}}))
+	at := (siteStart + 20e6) * 1000
+	s.sendFrames("new", []wire.Frontier{{Stream: "bus", MaxTime: int64(at), LowWater: int64(at)}}, trip("b1", "r", 20, 21))
+	for range 12 {
+		s.clock += 5e6
+		s.add(fsm.TickItem())
+	}
+
+	s.repair()
+	s.hasPassengers("x", 11)
+}
+
+func TestClosingATableCancelsItsPendingRepair(t *testing.T) {
+	s := afterWeekend(t, engine.Level, perMinute("x", "", "bus"))
+	s.reading("b1", 20, 30)
+	s.edit(perMinute("x", "OPTIONS (allowed_lateness '1 hour')", "bus"), "")
+	if s.wait(6) != 0 {
+		t.Error("a closed table was repaired")
+	}
+	s.isSettled("x")
+}
+
+func TestAnotherEditKeepsAPendingRepair(t *testing.T) {
+	s := afterWeekend(t, engine.Level, perMinute("x", "", "bus"))
+	s.reading("b1", 20, 30)
+	s.edit("CREATE STREAM other (time TIMESTAMP, n BIGINT)", "")
+	s.wait(6)
+	s.hasPassengers("x", 40)
+
+	s.edit(perMinute("later", "", "bus"), "")
+	s.hasPassengers("later", 40)
+}
+
+func TestReadingsThatWereLateBeforeTheUpgradeStayReported(t *testing.T) {
+	s := afterWeekend(t, feature.DefaultRepairs.Level()-1, perMinute("x", "", "bus"))
+	s.reading("b1", 20, 30)
+	s.level = engine.Level
+	s.add(fsm.RaiseItem(s.level))
+	s.restart(s.nodes[0])
+
+	// A backfill meets the late reading again.
+	s.edit(perMinute("x", "OPTIONS (mode 'update')", "bus"), "")
+	s.wait(6)
+	s.isSettled("x")
+	s.hasPassengers("x", 10)
+
+	s.reading("b1", 2*3600, 5)
+	s.wait(6)
+	s.isSettled("x")
+	s.hasPassengers("x", 15)
+}
+
+func TestQueriesThatCannotReviseAreRepaired(t *testing.T) {
+	for name, query := range map[string]string{
+		"two aggregations": "SELECT window.start AS start, sum(n) AS p FROM (SELECT window_time(w) AS t, n FROM (" +
+			"SELECT window AS w, sum(passengers) AS n" + watermarked + "GROUP BY window(time, '5 seconds'))) " +
+			"GROUP BY window(t, '20 seconds')",
+		"changes": "SELECT time, bus, passengers FROM STREAM bus " +
+			"QUALIFY passengers <> lag(passengers) OVER (PARTITION BY bus ORDER BY time)",
+	} {
+		t.Run(name, func(t *testing.T) {
+			sql := "CREATE STREAMING TABLE x AS " + query
+			s, ref := newSite(t, 1, sql), newSite(t, 1, sql)
+			for _, x := range []*site{s, ref} {
+				x.advance(15)
+				x.reading("b0", 2, 1)
+				if x == ref {
+					x.reading("b0", 8, 7)
+				}
+				x.reading("b0", 14, 1)
+				x.advance(120)
+			}
+
+			s.reading("b0", 8, 7)
+			if s.wait(6) != 1 {
+				t.Error("the reading was not late")
+			}
+			ref.wait(6)
+			s.isSettled()
+			s.equals(ref)
+		})
+	}
+}
+
+func TestANodeWithoutResultsExpectsNoRepairByDefault(t *testing.T) {
+	s := afterWeekend(t, engine.Level, perMinute("x", "", "bus"))
+	s.reading("b1", 20, 30)
+	without := s.newCatalog("n0", s.submitter(-1))
+	without.Sinks = nil
+	if got := condition.Messages(without.RepairConditions()); got != nil {
+		t.Error(got)
+	}
+}
