@@ -13,11 +13,12 @@ import (
 	"signalbox/core/fsm/job"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
+	"signalbox/internal/lists"
 	"signalbox/internal/routine"
 )
 
 // A backlog records the readings that came too late for a table. It is repaired once it has stopped growing, and in
-// parts if it never stops.
+// parts if it never stops. See also backoff.go.
 const (
 	backlogQuiet      = 5 * time.Second  // time without growth after which a backlog is due
 	backlogWait       = 30 * time.Second // age at which it is due even if it still grows
@@ -69,10 +70,11 @@ func (l *Local) RepairFailure(table string) string {
 
 // Repair runs one job if a backlog is due and no other job conflicts with it. It returns the tables of that job.
 func (r *Runner) Repair(ctx context.Context) (tables []string, err error) {
-	period, missed := nextRepair(r.State.Backlogs(), r.State.Clock())
-	if missed == nil || r.History == nil || r.Sinks.Store.Queries == nil {
+	period, backlogs := r.nextRepair()
+	if backlogs == nil || r.History == nil || r.Sinks.Store.Queries == nil {
 		return nil, nil
 	}
+	missed := lists.Map(backlogs, func(b fsm.Backlog) string { return b.Table })
 
 	c := Command{Request: Request{Request: job.Request{Cause: job.Repair, Range: period}}}
 	if c.Catalog, err = r.State.Plan(ddl.Change{}); err != nil {
@@ -89,15 +91,29 @@ func (r *Runner) Repair(ctx context.Context) (tables []string, err error) {
 	}
 
 	_, err = r.Do(ctx, c)
+	if transient(err) || errors.Is(err, ddl.ErrOutdated) {
+		return c.Tables, err
+	}
+
+	for _, b := range backlogs {
+		if err != nil { // a failed repair backs off too, but has included no reading that could be repeated
+			b.Backlog = engine.Backlog{Table: b.Table, Missed: b.Missed, Arrived: b.Arrived}
+		}
+		r.backoff.noteRepair(&b, r.State.Clock())
+	}
 	return c.Tables, err
 }
 
 // nextRepair picks the due backlog that has waited longest. Other backlogs that are near it in event time share its
-// job. It returns their period and their tables, which are nil if no backlog is due.
-func nextRepair(all []fsm.Backlog, now int64) (period engine.Period, tables []string) {
+// job. It returns their period and the backlogs, which are nil if none is due.
+func (r *Runner) nextRepair() (period engine.Period, backlogs []fsm.Backlog) {
+	all := r.State.Backlogs()
+	now := r.State.Clock()
+
 	var first *fsm.Backlog
 	for i := range all {
-		if b := &all[i]; isDue(b, now) && (first == nil || b.Arrived < first.Arrived) {
+		b := &all[i]
+		if isDue(b, now) && !r.backoff.postpones(b, now) && (first == nil || b.Arrived < first.Arrived) {
 			first = b
 		}
 	}
@@ -108,7 +124,7 @@ func nextRepair(all []fsm.Backlog, now int64) (period engine.Period, tables []st
 	period = first.Times()
 	// Widening the period may bring another backlog into reach, so repeat once per backlog.
 	for range all {
-		near := engine.Period{From: period.From - engine.BacklogGap, To: period.To + engine.BacklogGap}
+		near := widened(period)
 		for i := range all {
 			if times := all[i].Times(); times.Overlaps(near) {
 				period = period.Hull(times)
@@ -118,18 +134,25 @@ func nextRepair(all []fsm.Backlog, now int64) (period engine.Period, tables []st
 
 	for i := range all {
 		if all[i].Times().Overlaps(period) {
-			tables = append(tables, all[i].Table)
+			backlogs = append(backlogs, all[i])
 		}
 	}
-	return period, tables
+	return period, backlogs
+}
+
+// widened extends a period to the event times that count as near it.
+func widened(p engine.Period) engine.Period {
+	return engine.Period{From: p.From - engine.BacklogGap, To: p.To + engine.BacklogGap}
 }
 
 func isDue(b *fsm.Backlog, now int64) bool {
-	since := func(t int64) time.Duration { // the clock may have been set back
-		return time.Duration(max(now-t, t-now)) * time.Microsecond
-	}
 	if b.Delivering {
-		return since(b.Arrived) >= backlogWaitsAgent
+		return elapsed(b.Arrived, now) >= backlogWaitsAgent
 	}
-	return since(b.Updated) >= backlogQuiet || since(b.Arrived) >= backlogWait
+	return elapsed(b.Updated, now) >= backlogQuiet || elapsed(b.Arrived, now) >= backlogWait
+}
+
+// elapsed returns the distance between two times (µs). It is never negative, although the clock may have been set back.
+func elapsed(from, to int64) time.Duration {
+	return time.Duration(max(to-from, from-to)) * time.Microsecond
 }

@@ -79,6 +79,7 @@ type Local struct {
 
 	// repairFailures maps a table's name to the reason why its last repair failed.
 	repairFailures sync.Map
+	backoff        backoff
 }
 
 // acquire registers a task. It returns false if a task with the same token is already running.

@@ -189,3 +189,51 @@ func TestANodeWithoutResultsExpectsNoRepairByDefault(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestADayOfLateReadingsTakesFewRepairs(t *testing.T) {
+	const step = 300 // seconds between readings
+	for name, c := range map[string]struct {
+		reading     func(i int) (seconds int, passengers int64)
+		least, most int
+	}{
+		"a growing total under one timestamp": {func(i int) (int, int64) { return 20, int64(i) }, 24, 32},
+		"a clock that is three days slow":     {func(i int) (int, int64) { return 20 + i*step, 1 }, 24, 32},
+		"one reading that is repeated":        {func(int) (int, int64) { return 20, 1 }, 1, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := afterWeekend(t, engine.Level, perMinute("x", "", "bus"))
+			repairs := 0
+			total := 10
+			for i := range secondsPerDay / step {
+				seconds, passengers := c.reading(i)
+				s.reading("slow", seconds, passengers)
+				total += int(passengers)
+				repairs += s.wait(step)
+			}
+			if repairs < c.least || repairs > c.most {
+				t.Errorf("%d repairs in a day, want %d to %d", repairs, c.least, c.most)
+			}
+
+			s.wait(3600)
+			s.isSettled()
+			s.hasPassengers("x", total)
+		})
+	}
+}
+
+func TestABackoffDelaysNoOtherReadings(t *testing.T) {
+	s := afterWeekend(t, engine.Level, perMinute("x", "", "bus"))
+	repairsOf := func(seconds int, passengers int64, wait int) int {
+		s.reading("b1", seconds, passengers)
+		return s.wait(wait)
+	}
+
+	got := []int{repairsOf(20, 1, 6), repairsOf(20, 2, 6), repairsOf(5*3600, 4, 6), s.wait(6), repairsOf(20, 2, 60)}
+	if want := []int{1, 0, 1, 1, 0}; !slices.Equal(got, want) {
+		t.Errorf("repairs: %v, want %v", got, want)
+	}
+
+	// A new reading ends the long wait of the repeat before it.
+	repairsOf(21, 8, 6)
+	s.hasPassengers("x", 27)
+}
