@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
@@ -15,10 +16,13 @@ import (
 // its total into the value of that one reading.
 //
 // From feature.RecomputedAggregates on, Plan.Refill recomputes the function in the groups that have not ended, and the
-// rows of ended windows keep their values; see frozenValues.
+// rows of ended windows keep their values; see frozenValues. From feature.AddedAggregates on, the same holds for an edit
+// that only adds a function. Its column stays NULL in ended windows.
 type Replacement struct {
 	Table   string
 	Columns []string // the columns that had another expression before
+	// OnlyAdds says that every stored column, and the choice of rows, keep their meaning.
+	OnlyAdds bool
 	// Watermark is the event time by which windows count as ended.
 	Watermark int64
 	// Since is the event time from which readings have reached the table as they would now. 0 means that all have.
@@ -32,7 +36,7 @@ type Replacement struct {
 	Inseparable bool
 }
 
-// Replacements lists the tables that continue with a replaced aggregate function.
+// Replacements lists the tables that continue with a replaced or added aggregate function.
 func (p *Plan) Replacements() (list []Replacement) {
 	p.e.mu.Lock()
 	defer p.e.mu.Unlock()
@@ -40,11 +44,12 @@ func (p *Plan) Replacements() (list []Replacement) {
 	for i := range p.handovers {
 		m := &p.handovers[i]
 		columns, changesRows := m.replaced(p.e.features())
-		if columns == nil && !changesRows {
+		onlyAdds := columns == nil && !changesRows
+		if onlyAdds && !m.addsFunctions(p.e.features()) {
 			continue
 		}
 
-		x := Replacement{Table: m.to.Name, Columns: columns, Watermark: p.next.Newest(m.to.Reads)}
+		x := Replacement{Table: m.to.Name, Columns: columns, OnlyAdds: onlyAdds, Watermark: p.next.Newest(m.to.Reads)}
 		watermark, hasWatermark := m.from.pipe.Watermark()
 		if hasWatermark {
 			x.Watermark = watermark
@@ -57,7 +62,7 @@ func (p *Plan) Replacements() (list []Replacement) {
 		case n.Kind == plan.SessionWindow && n.Window >= 0:
 			// The state has no session that is final, so there is nothing to protect.
 		case n.EventKey < 0 && n.Window < 0:
-			x.Inseparable = p.next.classes[m.to].Rows != ddl.OfPresent // as with GROUP BY date(time) without WATERMARK
+			x.Inseparable = !onlyAdds && p.next.classes[m.to].Rows != ddl.OfPresent // as with date(time) without WATERMARK
 		default:
 			x.Windowed = true
 			x.ClosesEnded = changesRows && closes
@@ -115,6 +120,27 @@ func (m *handover) replaced(features feature.At) (columns []string, changesRows 
 	return columns, replaces && !was.SameRows(is)
 }
 
+// addsFunctions reports whether the edit has a new aggregate function, at a level that treats it like a replaced one.
+func (m *handover) addsFunctions(features feature.At) bool {
+	if m.how.Aggregate == nil || !features.Has(feature.AddedAggregates) {
+		return false
+	}
+	kept := slices.DeleteFunc(slices.Clone(m.how.Saved), func(call stream.Saved) bool { return call.Place < 0 })
+	return len(kept) < len(m.how.Aggregate.Calls)
+}
+
+// addedColumns returns the columns that succeed no column of the former query.
+func (m *handover) addedColumns() (columns []string) {
+	edits := m.to.editsSince(m.from)
+	for i, f := range m.to.Schema.Fields {
+		precedes := func(old column.Field) bool { return ddl.Ordinal(m.to.Schema, edits.Successor(old.Name)) == i }
+		if !slices.ContainsFunc(m.from.Schema.Fields, precedes) {
+			columns = append(columns, f.Name)
+		}
+	}
+	return columns
+}
+
 // Refill makes the commit recompute the new aggregate functions of some Replacements in all groups that have not ended.
 // branch has run these tables over the readings of those groups, up to the last entry.
 func (p *Plan) Refill(branch *Engine, tables []string) error {
@@ -141,6 +167,10 @@ func (m *handover) replaceAggregates(e *Engine, newest int64) error {
 	}
 
 	columns, changesRows := m.replaced(e.features())
+	if m.addsFunctions(e.features()) {
+		// Otherwise a late reading would give an ended window the total of that one reading.
+		columns = append(columns, m.addedColumns()...)
+	}
 	if columns == nil && !changesRows {
 		return nil
 	}

@@ -8,8 +8,8 @@ import (
 	"signalbox/engine/ddl"
 )
 
-// describeReplacements explains what becomes of the totals of tables in which an edit replaces an aggregate function.
-// See engine.Replacement. b is nil without a backfill, and fromNow is set for --from now.
+// describeReplacements explains what becomes of the totals of tables in which an edit replaces or adds an aggregate
+// function. See engine.Replacement. b is nil without a backfill, and fromNow is set for --from now.
 func describeReplacements(p *engine.Plan, b *backfill, fromNow bool) {
 	for _, x := range p.Replacements() {
 		if p.Next.Newest(p.Next.Find(x.Table).Reads) == 0 {
@@ -44,8 +44,12 @@ func openGroups(x engine.Replacement) string {
 	return "its current groups"
 }
 
-// restartWarning is the warning for a replaced aggregate that is not recomputed, and so starts empty.
+// restartWarning is the warning for a new aggregate that is not recomputed, and so starts empty.
 func restartWarning(x engine.Replacement) string {
+	if x.OnlyAdds {
+		return "the new aggregate will count only new readings in " + openGroups(x) + ", because history does not cover them"
+	}
+
 	what := "the new aggregate"
 	if len(x.Columns) > 0 {
 		what = strings.Join(x.Columns, ", ")

@@ -387,4 +387,6 @@ const (
 	LateFeeds
 	// DefaultRepairs repairs every table that has missed late readings, unless its rows are declared closed.
 	DefaultRepairs
+	// AddedAggregates recomputes the groups that have not ended when an edit adds an aggregate.
+	AddedAggregates
 )

@@ -156,19 +156,53 @@ func TestAReplacedAggregateRestartsAsBefore(t *testing.T) {
 	}
 }
 
-func TestAnAddedAggregateCountsFromNowOn(t *testing.T) {
+func TestAnAddedAggregateIsComputedForOpenWindows(t *testing.T) {
 	s := billedSite(t, engine.Level, strings.Replace(bills(plainSum), ", "+plainSum+" AS p", "", 1))
-	if step := stepOf(s.edit(bills(plainSum), ""), "bills"); step.Effect != ddl.AddsColumn || step.Warning != "" {
+	if step := stepOf(s.edit(bills(plainSum), ""), "bills"); step.Effect != ddl.KeepsState || step.Warning != "" {
 		t.Errorf("the plan says %+v", step)
 	}
 	s.reading("b0", 155, 1)
-	s.wantBills("after the edit", "0 b0 4", "2 b0 5 1")
+	s.reading("b0", 10, 1)
+	s.wantBills("after the edit", "0 b0 5", "2 b0 5 101")
 
 	if _, err := s.Refresh(t.Context(), catalog.RefreshRequest{Table: "bills"}); err != nil {
 		t.Fatal(err)
 	}
 	s.reading("b0", 156, 1)
-	s.wantBills("after a refresh", "0 b0 4 100", "2 b0 6 102")
+	s.wantBills("after a refresh", "0 b0 5 101", "2 b0 6 102")
+}
+
+func TestAnAddedAggregateCountsOnlyNewReadingsWithoutARefill(t *testing.T) {
+	for _, c := range []struct {
+		name, from, warning string
+		level               int
+		expire              bool
+	}{
+		{name: "without history", level: engine.Level, expire: true, warning: "the new aggregate will count only new"},
+		{name: "from now", level: engine.Level, from: "now"},
+		{name: "at an older level", level: feature.AddedAggregates.Level() - 1},
+	} {
+		s := billedSite(t, c.level, strings.Replace(bills(plainSum), ", "+plainSum+" AS p", "", 1))
+		if c.expire {
+			s.expireHistory()
+		}
+
+		step := stepOf(s.edit(bills(plainSum), c.from), "bills")
+		warns := strings.HasPrefix(step.Warning, c.warning) && (step.Warning == "") == (c.warning == "")
+		if step.Effect != ddl.AddsColumn || !warns {
+			t.Errorf("%s: the plan says %+v", c.name, step)
+		}
+		s.reading("b0", 155, 1)
+		s.wantBills(c.name, "0 b0 4", "2 b0 5 1")
+	}
+}
+
+func TestAnAddedAggregateIsComputedForPeriodsWithoutAWatermark(t *testing.T) {
+	const days = "CREATE STREAMING TABLE days AS SELECT date(time) AS day, count(*) AS n%s FROM STREAM bus GROUP BY 1"
+	s := billedSite(t, engine.Level, fmt.Sprintf(days, ""))
+	s.edit(fmt.Sprintf(days, ", "+plainSum+" AS p"), "")
+	s.reading("b0", 155, 1)
+	s.holds("(SELECT sum(p) FROM days) = 201")
 }
 
 func TestARefreshReleasesTheEndedWindowsOfItsRange(t *testing.T) {
