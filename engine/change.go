@@ -353,6 +353,9 @@ func (m *handover) perform(e *Engine, newest int64) (err error) {
 		if edited {
 			m.to.pipe.Settle()
 		}
+		if m.to.Options.AllowedLateness > m.from.Options.AllowedLateness && e.features().Has(feature.SealedWindows) {
+			m.to.pipe.SealForgotten(from)
+		}
 	}
 
 	edits := m.to.editsSince(m.from)

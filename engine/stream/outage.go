@@ -196,6 +196,26 @@ func (p *Pipeline) SealEmitted() {
 	}
 }
 
+// SealForgotten keeps the windows closed that a pipeline with the same operators and less lateness has forgotten.
+// Otherwise a late reading would replace the row of such a window with the result of that one reading.
+func (p *Pipeline) SealForgotten(former *Pipeline) {
+	panes := func(p *Pipeline) (list []*paneOp) {
+		for _, op := range p.ops {
+			if o, ok := op.(*paneOp); ok {
+				list = append(list, o)
+			}
+		}
+		return list
+	}
+
+	current := panes(p)
+	for i, was := range panes(former) {
+		if mark := was.late.mark; mark != nil && mark.evict != noMark && p.mode != plan.Complete {
+			current[i].log.markLost(was.late.forgottenEnd())
+		}
+	}
+}
+
 // outageFields saves or loads the state that feature level 3 adds.
 func (p *Pipeline) outageFields(f *fields) {
 	f.Pass(&p.count.HeldEvict)

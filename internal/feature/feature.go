@@ -389,4 +389,6 @@ const (
 	DefaultRepairs
 	// AddedAggregates recomputes the groups that have not ended when an edit adds an aggregate.
 	AddedAggregates
+	// SealedWindows keeps forgotten windows closed when an edit raises allowed_lateness.
+	SealedWindows
 )

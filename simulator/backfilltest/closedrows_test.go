@@ -118,6 +118,16 @@ func TestClosingATableCancelsItsPendingRepair(t *testing.T) {
 	s.isSettled("x")
 }
 
+func TestMoreLatenessReopensNoWindow(t *testing.T) {
+	s := afterWeekend(t, engine.Level, perMinute("x", "", "bus"))
+	s.edit(perMinute("x", "OPTIONS (allowed_lateness '7 days')", "bus"), "")
+	s.reading("b1", 20, 30)
+	s.reading("b1", 3*secondsPerDay-3600, 1)
+	s.wait(6)
+	s.isSettled("x")
+	s.hasPassengers("x", 11)
+}
+
 func TestAnotherEditKeepsAPendingRepair(t *testing.T) {
 	s := afterWeekend(t, engine.Level, perMinute("x", "", "bus"))
 	s.reading("b1", 20, 30)
