@@ -135,17 +135,19 @@ const (
 		FROM _signalbox_chunks`
 )
 
-// returnAfterOutage disconnects the last bus for b.outage hours, and measures what its return costs. Meanwhile the
-// first bus keeps the watermark moving. The others deliver once an hour, which fills the windows at a fraction of the
-// cost.
+// returnAfterOutage disconnects the last b.absent buses for b.outage hours, and measures what their return costs,
+// including repairs. Meanwhile the first bus keeps the watermark moving. The others deliver once an hour, which fills
+// the windows at a fraction of the cost.
 func (b *bench) returnAfterOutage() error {
 	n := b.node
 	fleet := b.fleet
-	absent := fleet.vehicles[b.buses-1]
-	others := fleet.vehicles[1 : b.buses-1]
+	absent := fleet.vehicles[b.buses-b.absent:]
+	others := fleet.vehicles[1 : b.buses-b.absent]
 
 	err := fleet.drive(time.Minute)
-	absent.tunnelEnds = n.now().Add(time.Duration(b.outage+1) * time.Hour)
+	for _, v := range absent {
+		v.tunnelEnds = n.now().Add(time.Duration(b.outage+1) * time.Hour)
+	}
 	for range b.outage {
 		for _, v := range others {
 			v.tunnelEnds = n.now().Add(time.Hour - 20*time.Second)
@@ -158,17 +160,26 @@ func (b *bench) returnAfterOutage() error {
 
 	n.settle()
 	_, before := n.meter.take()
-	backlog := len(absent.spool)
 	cpu := nodeCPU()
 	written := writtenMB()
-	absent.tunnelEnds = n.now()
+	backlog := 0
+	for _, v := range absent {
+		backlog += len(v.spool)
+		v.tunnelEnds = n.now()
+	}
 	if err := fleet.drive(5 * time.Minute); err != nil {
 		return err
 	}
-	n.settle()
+
+	// The node starts repairs by the wall clock, but backs off by the simulated one.
+	for n.settle(); len(n.machine.Backlogs()) > 0; n.settle() {
+		if err := fleet.drive(10 * time.Second); err != nil {
+			return err
+		}
+	}
 
 	period, after := n.meter.take()
-	fmt.Fprintf(b.out, "A bus returns with %d readings. The next 5 minutes take %.1f CPU s and write %.0f MB; "+
+	fmt.Fprintf(b.out, "The backlog has %d readings. The next 5 minutes and all repairs take %.1f CPU s and write %.0f MB; "+
 		"the longest entry takes %.3f s.\n", backlog, nodeCPU()-cpu, writtenMB()-written, period.longestEntry)
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		fmt.Fprintf(b.out, "%-18s %9d unchanged rows\n", name, after[name].unchanged-before[name].unchanged)

@@ -22,6 +22,7 @@ type options struct {
 	fleetOptions
 	hours            float64
 	steps, outage    int
+	absent           int
 	group, keep      time.Duration
 	pipeline, only   string
 	growthOnly       bool
@@ -43,7 +44,8 @@ func parseOptions(args []string) (*options, error) {
 	f.BoolVar(&o.doors, "doors", true, "include door counters")
 	f.Float64Var(&o.hours, "hours", 0.25, "simulated duration")
 	f.IntVar(&o.steps, "steps", 2, "rows of the growth table after that of the first minute")
-	f.IntVar(&o.outage, "outage", 0, "measure the return of one bus after so many hours, instead of growth")
+	f.IntVar(&o.outage, "outage", 0, "measure the return of buses after so many hours, instead of growth")
+	f.IntVar(&o.absent, "absent", 1, "how many buses --outage affects")
 	f.DurationVar(&o.group, "group", 100*time.Millisecond, "simulated time between log entries")
 	f.DurationVar(&o.keep, "keep", 30*24*time.Hour, "retention of history and results")
 	f.StringVar(&o.pipeline, "pipeline", "advised", "base, shipped or advised")
@@ -69,6 +71,8 @@ func parseOptions(args []string) (*options, error) {
 		return nil, fmt.Errorf("unexpected argument %q: see --help", f.Arg(0))
 	case !slices.Contains([]string{"base", "shipped", "advised"}, o.pipeline):
 		return nil, errors.New("--pipeline must be base, shipped or advised")
+	case o.absent < 1 || o.absent >= max(o.buses, 2):
+		return nil, errors.New("--absent must be at least 1, and less than --buses")
 	case o.hours <= 0 || o.steps < 1:
 		return nil, errors.New("--hours and --steps must be positive")
 	}
