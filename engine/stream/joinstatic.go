@@ -11,7 +11,7 @@ import (
 )
 
 // A pair is one row of the stream together with one row of the table. A candidate is a pair whose keys are equal, and
-// on which the rest of the condition (node.Cond) has yet to be tested. The rows of the table that have one key are
+// on which the rest of the condition (cond) has yet to be tested. The rows of the table that have one key are
 // called a group.
 //
 // A join by distance, polygon or range also has an index, which narrows a group to the rows near the stream's row. The
@@ -32,13 +32,16 @@ type staticJoinOp struct {
 	swapped bool          // the query has the stream on the right
 	kind    plan.JoinKind // node.Kind, as if the stream were on the left
 	keys    []expr.Expr   // the equality keys of the stream
-	right   lookup        // the table's rows, grouped by key
+	right   *lookup       // the table's rows, grouped by key
+	cond    expr.Expr     // what a pair with equal keys must meet, or nil
+
+	clocked *clockedSide // chooses right and cond; nil unless the table is filtered by now()
 
 	// inKey is the index of the first key that belongs to a null-aware IN. The keys before it are ordinary equalities.
 	inKey int
 
 	ctx     expr.Context // for keys
-	condCtx expr.Context // for node.Cond
+	condCtx expr.Context // for cond
 
 	// The pairs: pair i has the stream's row fan.from[i] and the table's row match[i], or -1 for NULLs.
 	fan   fanOut
@@ -71,7 +74,7 @@ type staticJoinOp struct {
 func (*staticJoinOp) traits() traits { return rowByRow() }
 
 func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, error) {
-	o := &staticJoinOp{p: p, node: n, kind: n.Kind, keys: n.LeftKeys, inKey: len(n.LeftKeys)}
+	o := &staticJoinOp{p: p, node: n, kind: n.Kind, keys: n.LeftKeys, cond: n.Cond, inKey: len(n.LeftKeys)}
 	o.right = newLookup(p, joinside.Of(n))
 
 	if plan.IsStreaming(n.Right) {
@@ -110,10 +113,14 @@ func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, err
 	fields := append(append([]column.Field{}, left.Fields...), right.Fields...)
 	o.fan.init(p, n, &column.Schema{Fields: fields, Time: -1}, next)
 	o.fan.countOwnRows()
+	o.clocked = newClockedSide(o)
 	return o, nil
 }
 
 func (o *staticJoinOp) push(c *chunk) {
+	if o.clocked != nil && o.p.features().Has(feature.ClockedJoins) {
+		o.right, o.cond = o.clocked.choose(o, c)
+	}
 	o.right.refresh()
 	if o.right.Err != nil {
 		for i, n := 0, c.rows(); i < n; i++ {
@@ -244,7 +251,7 @@ func (o *staticJoinOp) addCandidates(c *chunk, r, g int32) {
 // testCondition evaluates the condition beyond the equality keys. It returns which pairs pass, or nil if there is no
 // such condition.
 func (o *staticJoinOp) testCondition(c *chunk) []bool {
-	if o.node.Cond == nil {
+	if o.cond == nil {
 		return nil
 	}
 	b := o.pairBatch(c)
@@ -256,7 +263,7 @@ func (o *staticJoinOp) testCondition(c *chunk) []bool {
 // testPairs evaluates the condition for the selected pairs, and sets their elements of passed.
 func (o *staticJoinOp) testPairs(c *chunk, pairs *column.Batch, sel []int32, passed []bool) {
 	o.condCtx.Reset()
-	cond := o.node.Cond.Eval(&o.condCtx, pairs, sel)
+	cond := o.cond.Eval(&o.condCtx, pairs, sel)
 
 	if sel == nil {
 		sel = allRows(pairs.Len)

@@ -27,9 +27,9 @@ type lookup struct {
 	ctx expr.Context
 }
 
-func newLookup(p *Pipeline, spec joinside.Spec) lookup {
+func newLookup(p *Pipeline, spec joinside.Spec) *lookup {
 	asksTime := func(n plan.Node) bool { return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime) }
-	return lookup{p: p, spec: spec, asksTime: plan.Any(spec.Node, asksTime) || slices.ContainsFunc(spec.Exprs(), expr.AsksTime)}
+	return &lookup{p: p, spec: spec, asksTime: plan.Any(spec.Node, asksTime) || slices.ContainsFunc(spec.Exprs(), expr.AsksTime)}
 }
 
 // refresh replaces the side if the tables, the features or the time that it reads have changed. It prefers a side that
