@@ -12,8 +12,8 @@ import (
 	"signalbox/internal/lists"
 )
 
-// groupColumns are the ordinals of the columns that GROUP BY reads, and of those that it lists as they are.
-type groupColumns struct{ read, listed []int }
+// groupColumns are the ordinals of the columns that GROUP BY reads, and of those that it uses as names; see namesIn.
+type groupColumns struct{ read, names []int }
 
 // deviceKey returns the columns of a relation that identify a device: the declared key of its stream, or the grouping keys
 // of the aggregation that it comes from. For a stream without a key it guesses one; see assumedKey.
@@ -66,9 +66,8 @@ func (a *analyzer) deviceKey(r *rel, time int, groups groupColumns, onlyCounters
 // counter. This is a guess, so it adds a notice.
 func (a *analyzer) withChannels(r *rel, key []int, groups groupColumns) []int {
 	for _, g := range groups.read {
-		// A number from which a group is computed, as in floor(speed / 10), is a measurement.
 		at := r.attrs[g]
-		isName := at.typ.Kind == column.String || (at.typ.Kind.IsIntegral() && slices.Contains(groups.listed, g))
+		isName := slices.Contains(groups.names, g) && !isMeasured(r, g)
 		if isName && !slices.Contains(key, g) && !namesChangingValue(at.name) {
 			key = append(key, g)
 			a.notices = append(a.notices, fmt.Sprintf("Each %[1]s of a device counts as a series of its own, so totals are "+
@@ -77,6 +76,43 @@ func (a *analyzer) withChannels(r *rel, key []int, groups groupColumns) []int {
 		}
 	}
 	return key
+}
+
+// namesIn returns the columns that an expression uses as names: strings, and integers that it keeps or only spells out, as
+// concat('door ', n) does. A number that it computes with, as in floor(speed / 10), is a measurement.
+func namesIn(e expr.Expr) (columns []int) {
+	if c, plain := expr.ColumnOrdinal(e); plain {
+		if kind := e.Type().Kind; kind == column.String || kind.IsIntegral() {
+			return []int{c}
+		}
+		return nil
+	}
+
+	for _, arg := range e.Children() {
+		if arg != nil && (holdsText(e) || slices.Contains(expr.PassedOn(e), arg)) {
+			columns = append(columns, namesIn(arg)...)
+		}
+	}
+	return columns
+}
+
+// holdsText reports whether an expression or a part of it is a string.
+func holdsText(e expr.Expr) bool {
+	return e != nil && (e.Type().Kind == column.String || slices.ContainsFunc(e.Children(), holdsText))
+}
+
+// isMeasured reports whether a subquery has computed a column from measurements alone, as it does a band of speeds.
+func isMeasured(r *rel, i int) bool {
+	from, made, _ := plan.Origin(r.node, r.column(i))
+	if from == nil {
+		return false
+	}
+
+	mayHoldName := func(c int) bool {
+		kind := from.Schema().Fields[c].Type.Kind
+		return !kind.IsNumeric() && kind != column.Boolean && kind != column.Timestamp
+	}
+	return len(namesIn(made)) == 0 && !slices.ContainsFunc(expr.Columns(nil, made), mayHoldName)
 }
 
 // withInstrument handles a key that may name a place with several devices, such as a house with two meters.

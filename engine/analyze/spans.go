@@ -233,8 +233,8 @@ func (x *spanCutter) inspect(e sql.Expr, group bool) {
 		for _, c := range expr.Columns(nil, bound) {
 			x.addColumn(c, group)
 		}
-		if c, plain := expr.ColumnOrdinal(bound); plain && group {
-			x.grouped.listed = append(x.grouped.listed, c)
+		if group {
+			x.grouped.names = append(x.grouped.names, namesIn(bound)...)
 		}
 		x.steps = append(x.steps, expr.Steps(x.inlineTimeColumns(bound), x.b.rel.column(x.time))...)
 		return
