@@ -76,6 +76,7 @@ func TestATableSeparatesSeriesAsAQueryDoes(t *testing.T) {
 	circuits := func(i int64) meterReading {
 		return meterReading{circuit: fmt.Sprint("c", i%2), kwh: float64(i/2 + 5000*(i%2))}
 	}
+	inputs := func(i int64) meterReading { return meterReading{amps: i % 2, kwh: float64(i/2 + 5000*(i%2))} }
 	single := func(i int64) meterReading {
 		return meterReading{tariff: fmt.Sprint("t", i%2), amps: 10 * (i % 2), kwh: float64(i)}
 	}
@@ -90,8 +91,12 @@ func TestATableSeparatesSeriesAsAQueryDoes(t *testing.T) {
 		{"circuit", circuits, "c0,2 c1,2"},
 		{"tariff", single, "t0,3 t1,2"},
 		{"amps DIV 10", single, "0,3 1,2"},
+		{"band", single, "high,2 low,3"},
+		{"upper_circuit", circuits, "C0,2 C1,2"},
+		{"concat('input', amps)", inputs, "input0,2 input1,2"},
 	} {
-		query := "SELECT " + c.group + " AS g, counter_increase(kwh, time) AS used FROM STREAM s GROUP BY 1"
+		query := "SELECT " + c.group + " AS g, counter_increase(kwh, time) AS used FROM (SELECT *, " +
+			"if(amps > 5, 'high', 'low') AS band, upper(circuit) AS upper_circuit FROM STREAM s) GROUP BY 1"
 		s := newMeterSite(t, "CREATE STREAMING TABLE x AS "+query, nil)
 		for i := range int64(6) {
 			s.send(meterStart+i*1e6, c.reading(i))
@@ -117,6 +122,8 @@ func TestNowInAJoinIsTheTimeOfEachReading(t *testing.T) {
 	const current = "since <= now() AND now() < until"
 	for _, query := range []string{
 		"SELECT kwh, cents FROM STREAM s JOIN prices ON " + current,
+		"SELECT kwh, cents FROM STREAM s LEFT JOIN prices p ON p.house = s.house AND cents > 0 AND kwh < cents AND " + current,
+		"SELECT kwh, cents FROM prices p JOIN STREAM s ON p.house = s.house WHERE " + current,
 		"SELECT kwh, cents FROM STREAM s LEFT JOIN (SELECT * FROM prices WHERE " + current + ") p ON p.house = s.house",
 		"SELECT kwh, (SELECT max(cents) FROM prices WHERE " + current + ") AS cents FROM STREAM s",
 	} {
@@ -132,6 +139,45 @@ func TestNowInAJoinIsTheTimeOfEachReading(t *testing.T) {
 			s.send(meterStart+at, meterReading{kwh: float64(i)})
 		}
 		if got, want := s.rows(), "0,10 1,10 2,20 3,30"; got != want {
+			t.Errorf("%s: %s, want %s", query, got, want)
+		}
+	}
+}
+
+func TestNowInAJoinByKeyIsTestedOnTheRowsOfTheKey(t *testing.T) {
+	const rows = 1000
+	for _, c := range []struct {
+		ofHouse, pairs int64
+	}{{3, 3}, {rows, 1}} { // with so many rows, filtering the table is cheaper
+		s := newMeterSite(t, "CREATE TABLE prices (house STRING, until TIMESTAMP); CREATE STREAMING TABLE x AS "+
+			"SELECT kwh FROM STREAM s JOIN prices p ON p.house = s.house AND until > now()", nil)
+		prices := column.NewBatch(s.Schema("prices"), rows)
+		for i := range int64(rows) {
+			house := "h"
+			if i >= c.ofHouse {
+				house = fmt.Sprint(i)
+			}
+			prices.AppendRow(column.Str(house), column.I64(meterStart+(1-i)*meterHour))
+		}
+		loadTable(t, s.Engine, "prices", prices)
+
+		s.send(meterStart, meterReading{kwh: 7})
+		if pairs := s.Work("x").PairsCompared; s.rows() != "7" || pairs != c.pairs {
+			t.Errorf("%v: the rows are %q after %d comparisons", c, s.rows(), pairs)
+		}
+	}
+}
+
+func TestATableWithoutAWatermarkTakesLateReadings(t *testing.T) {
+	for _, query := range []string{
+		"SELECT sum(kwh) AS kwh FROM STREAM s GROUP BY time, house",
+		"SELECT sum(kwh) AS kwh FROM STREAM s DEDUP BY (meter, time) GROUP BY date(time), meter",
+	} {
+		s := newMeterSite(t, "CREATE STREAMING TABLE x AS "+query, nil)
+		for i, at := range []int64{0, 60e6, 120e6, 30e6} {
+			s.send(meterStart+at, meterReading{meter: fmt.Sprint(i), kwh: float64(i)})
+		}
+		if got, want := s.rows(), "0 1 2 3"; got != want {
 			t.Errorf("%s: %s, want %s", query, got, want)
 		}
 	}

@@ -264,8 +264,9 @@ type Options struct {
 	// agents. Any time may then be the event time.
 	Observed bool
 
-	// ClosesPeriods gives a WATERMARK to a query that groups by periods and has none; see withClosingPeriods.
-	ClosesPeriods bool
+	// Revises reports whether late readings would revise the closed periods of a plan. If it is set, a query that groups
+	// by periods and has no WATERMARK gets one; see withClosingPeriods.
+	Revises func(*plan.Query) bool
 
 	// Level is the feature level at which a continuous query runs. It may rise while the query runs. nil means the
 	// newest level.

@@ -72,9 +72,10 @@ func (a *analyzer) watermark(r *rel, sc scope, w *sql.Watermark) *rel {
 }
 
 // withClosingPeriods returns written, the plan of q, unless that keeps a group for every period for ever. Such a query is
-// planned again as if its stream had a WATERMARK without a delay. It stays in update mode, and so emits the same rows.
+// planned again as if its stream had a WATERMARK without a delay. It stays in update mode, and so emits the same rows,
+// provided that late readings revise them.
 func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Query {
-	applies := written != nil && a.opt.ClosesPeriods && a.declared().Has(feature.ImpliedWatermarks)
+	applies := written != nil && a.opt.Revises != nil && a.declared().Has(feature.ImpliedWatermarks)
 	if !applies || plan.KeptForEver(written.Root, 0) == "" || !canTakeWatermark(written) {
 		return written
 	}
@@ -83,7 +84,7 @@ func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Q
 	again.opt.Mode = plan.Update
 	again.impliesWatermark = true
 	var closing *plan.Query
-	if expr.Try(func() { closing = again.analyze(q) }) != nil || plan.KeptForEver(closing.Root, 0) != "" {
+	if expr.Try(func() { closing = again.analyze(q) }) != nil || !a.opt.Revises(closing) {
 		return written
 	}
 	return closing
@@ -96,6 +97,8 @@ func canTakeWatermark(q *plan.Query) bool {
 	for n := range plan.All(q.Root) {
 		switch n := n.(type) {
 		case *plan.Watermark, *plan.Recompute:
+			return false
+		case *plan.Dedup: // it would drop every late reading
 			return false
 		case *plan.Filter:
 			if n.Fades {

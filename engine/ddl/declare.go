@@ -141,6 +141,12 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 		return nil, []error{err}
 	}
 
+	// Without any lateness, as in a replay, closed periods would lose readings.
+	var revises func(*plan.Query) bool
+	if opts.StateTTL == 0 && (s.Lateness > 0 || declaresLateness(st)) {
+		revises = func(q *plan.Query) bool { return stream.Revises(q, *s.Level) }
+	}
+
 	q, errs := analyze.All(st.Query, s.withOptionalColumns(known), analyze.Options{
 		Mode:     opts.Mode,
 		Live:     true,
@@ -149,9 +155,7 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 		Now:      was.Now,
 		Observed: s.NullTimes,
 		Text:     st.QueryText,
-
-		// Without any lateness, as in a replay, closed periods would lose readings.
-		ClosesPeriods: opts.StateTTL == 0 && (s.Lateness > 0 || declaresLateness(st)),
+		Revises:  revises,
 	})
 	switch {
 	case len(errs) > 0:
