@@ -53,6 +53,24 @@ func TestRowsForADayOrLongerAreExemptFromTheDefaultRetention(t *testing.T) {
 		}
 	}
 
+	// These tables have only a date as their time, so their groups decide.
+	for groups, want := range map[string]bool{
+		"hour(time)":                  false,
+		"date_format(time, 'HH:mm')":  false,
+		"date_trunc('MINUTE', time)":  false,
+		"hour(time) BETWEEN 7 AND 21": true,
+		"dayofweek(time), upper(dev)": true,
+	} {
+		query := "SELECT to_date(time) AS day, sum(n) AS n" + from + "GROUP BY to_date(time), " + groups
+		if got := lasts(engine.Level, "", query); got != want {
+			t.Errorf("%s: lasts is %t", query, got)
+		}
+	}
+	trips := "SELECT to_date(session_window.start) AS day, count(*)" + from + "GROUP BY dev, session_window(time, '5 minutes')"
+	if lasts(engine.Level, "", trips) {
+		t.Error("sessions last because they show only their date")
+	}
+
 	daily := fmt.Sprintf(windows, "start", "'1 day'")
 	if lasts(engine.Level, "OPTIONS (retention '1 year')", daily) || lasts(9, "", daily) {
 		t.Error("the rows last in spite of a declared retention, or at level 9")

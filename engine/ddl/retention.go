@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
@@ -73,15 +74,50 @@ func (c *Catalog) HasLongPeriods(r *Relation) bool {
 	if apart := spacing(r.Query.Root); apart > 0 && apart < oneDay.Microseconds() {
 		return false // it shows only the date of shorter windows
 	}
-	if slices.ContainsFunc(plan.Aggregates(r.Query.Root), func(a *plan.Aggregate) bool { return plan.IsStreaming(a) }) {
+	if slices.ContainsFunc(plan.Aggregates(r.Query.Root), combinesHours) {
 		return true
 	}
 
-	// Without an aggregation, a table can have a row for each row of its inputs, even if it shows only their date.
+	// Without such an aggregation, a table can have a row for each row of its inputs, even if it shows only their date.
 	return !slices.ContainsFunc(r.Reads, func(name string) bool {
 		input := c.Find(name)
 		return input != nil && (input.Kind == KindStream || (input.Kind == KindStreaming && !c.HasLongPeriods(input)))
 	})
+}
+
+// combinesHours reports whether an aggregation of a stream can put the readings of many hours into one group. That is
+// not true of sessions, or of groups such as date(time), hour(time).
+func combinesHours(a *plan.Aggregate) bool {
+	isSession := a.Window >= 0 && a.Kind == plan.SessionWindow
+	return plan.IsStreaming(a) && !isSession && !slices.ContainsFunc(a.Keys, isTimeOfDay)
+}
+
+// isTimeOfDay reports whether an expression is computed from timestamps alone, and has another value in most hours of a
+// day. A key with a few values, such as a day and a night tariff, does not count.
+func isTimeOfDay(key expr.Expr) bool {
+	const samples, apart = 24, 61 * time.Minute // so that the minutes differ too
+
+	if _, isColumn := expr.ColumnOrdinal(key); isColumn {
+		return false // it may be a day already
+	}
+
+	values := map[string]bool{}
+	for i := range int64(samples) {
+		sample := expr.Rewrite(key, func(e expr.Expr) expr.Expr {
+			if _, isColumn := expr.ColumnOrdinal(e); isColumn && e.Type().Kind == column.Timestamp {
+				return expr.NewLiteral(e.Type(), column.I64(probeTime+i*apart.Microseconds()))
+			}
+			return e
+		})
+		if len(expr.Columns(nil, sample)) > 0 {
+			return false
+		}
+
+		if value, err := expr.EvalDatum(sample); err == nil {
+			values[fmt.Sprint(value)] = true
+		}
+	}
+	return len(values) > samples/2
 }
 
 // rowSpacing returns how far apart the successive values of a table's finest time column are. It is 0 for a table
