@@ -136,6 +136,23 @@ func (r *Runner) Oldest(name string) int64 {
 	return 0
 }
 
+// ExpiredBefore implements Stored. It differs from Oldest for a table that is exempt from the default retention, but
+// was not in an earlier release.
+func (r *Runner) ExpiredBefore(name string) int64 {
+	table, ok := FindTable(r.State.Tables(), name)
+	db := r.Sinks.Store.Queries
+	if !ok || db == nil || table.Retention != sinks.Lasting {
+		return r.Oldest(name)
+	}
+
+	table.Retention = 0
+	byDefault := db.Retention(table)
+	if byDefault == 0 {
+		return 0
+	}
+	return max(0, min(r.CompleteFrom(name), r.State.Clock()-byDefault.Microseconds()))
+}
+
 // CompleteFrom implements Stored.
 func (r *Runner) CompleteFrom(name string) int64 {
 	table, ok := FindTable(r.State.Tables(), name)

@@ -126,7 +126,7 @@ func (p *planner) trustedRows(t table, rows engine.Backfill, read engine.Period)
 
 	// Find the period in which every stream had only imported readings, and the log entry at which those imports had
 	// begun.
-	alone := engine.Period{From: p.Stored.Oldest(t.name)}
+	alone := engine.Period{From: p.Stored.ExpiredBefore(t.name)}
 	since := uint64(0)
 	for _, stream := range streams {
 		imports := p.Imports.Into([]string{stream})
@@ -178,7 +178,7 @@ func (p *planner) inputsImported(t table, read engine.Period, since uint64) (per
 		if _, found := p.Stored.First(rows.Backfill, engine.Groups{}, since); found {
 			return engine.Never()
 		}
-		period.From = max(period.From, p.Stored.Oldest(name))
+		period.From = max(period.From, p.Stored.ExpiredBefore(name))
 	}
 	return period
 }

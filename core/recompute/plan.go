@@ -74,6 +74,9 @@ type Coverage struct {
 type Stored interface {
 	// Oldest returns the time from which retention keeps the rows of a table, or 0 if it keeps all.
 	Oldest(table string) int64
+	// ExpiredBefore returns the time before which rows of a table may have expired, or 0 if none has. Other sinks may
+	// still have those rows.
+	ExpiredBefore(table string) int64
 	// CompleteFrom returns the time from which no row of a table is missing or lacks a column, or 0 if the table is
 	// complete.
 	CompleteFrom(table string) int64

@@ -20,6 +20,7 @@ const (
 type noRows struct{}
 
 func (noRows) Oldest(string) int64                                        { return 0 }
+func (noRows) ExpiredBefore(string) int64                                 { return 0 }
 func (noRows) CompleteFrom(string) int64                                  { return 0 }
 func (noRows) First(engine.Backfill, engine.Groups, uint64) (int64, bool) { return 0, false }
 

@@ -51,7 +51,7 @@ type tableWriter struct {
 
 	// time is the ordinal of the column that orders stored rows, or -1.
 	time   int
-	oldest int64 // see Stored.Oldest
+	oldest int64 // see Stored.ExpiredBefore
 
 	// pending holds the new rows that are not written yet.
 	pending engine.Changes
@@ -72,7 +72,7 @@ func (t *task) newTableWriter(j *job.Job, x job.Table, catalog *engine.Plan) (*t
 		return nil, ddl.ErrOutdated
 	}
 
-	w := &tableWriter{Table: x, task: t, stored: table, compares: j.ChangedOnly, oldest: t.Oldest(x.Table),
+	w := &tableWriter{Table: x, task: t, stored: table, compares: j.ChangedOnly, oldest: t.ExpiredBefore(x.Table),
 		groups: engine.Groups{Column: x.GroupColumn, Values: j.Groups.Values}}
 
 	w.selectsRevisions = t.selectsRevisions(catalog, &x)

@@ -8,7 +8,11 @@ import (
 	"time"
 
 	"signalbox/core/catalog"
+	"signalbox/core/fsm"
+	"signalbox/engine"
 	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
+	"signalbox/sinks/sqlite"
 )
 
 func retained(retention string) string {
@@ -51,5 +55,45 @@ func TestInvalidRetention(t *testing.T) {
 				t.Errorf("%q at level %d: %v", value, level, err)
 			}
 		}
+	}
+}
+
+// A database may still have the daily totals that an earlier release has let expire in results.db.
+func TestAnImportReplacesNoTotalThatExpiredBeforeTheUpgrade(t *testing.T) {
+	s := newEmptySite(t, feature.LastingPeriods.Level()-1, 1, func(o *engine.Options) { o.ResultRows = 1 })
+	err := s.db.Close()
+	if err == nil {
+		s.db, err = sqlite.Open(sqlite.Options{Path: s.path, Retention: 3 * 24 * time.Hour})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Catalog = s.newCatalog("n0", s.submitter(-1))
+
+	s.begin()
+	s.edit(base+"CREATE STREAMING TABLE days AS SELECT window.start AS t, count(*) AS n"+watermarked+
+		"GROUP BY window(time, '1 day'); CREATE STREAMING TABLE copied AS SELECT * FROM STREAM bus", "")
+
+	s.without = "b3"
+	s.run(20).without = ""
+	for range 8 {
+		s.clock += (23 * time.Hour).Microseconds()
+		if err := s.run(10).deliver(t.Context(), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.expireHistory()
+	first := "days WHERE t < TIMESTAMP '" + siteTime(0) + "'"
+	if got := s.rows(first); len(got) > 0 {
+		t.Fatalf("the first day has not expired: %v", got)
+	}
+
+	s.level = engine.Level
+	s.add(fsm.RaiseItem(s.level))
+	if _, err := s.Import(t.Context(), s.run(10).addImport(s.withheld)); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.rows(first); len(got) > 0 {
+		t.Errorf("the readings of one bus have become the total of the fleet: %v", got)
 	}
 }
