@@ -122,3 +122,49 @@ func TestWhatJobsSendToEndpoints(t *testing.T) {
 	}
 	expect("a refresh that changes nothing", "", "", "")
 }
+
+func TestARepairSendsTheEventsThatItFindsOnce(t *testing.T) {
+	const firsts = " AS SELECT time, bus, string(unix_seconds(time)) AS second, n FROM (SELECT *, " +
+		"lag(time) OVER (PARTITION BY bus ORDER BY time) AS before, count(*) OVER (PARTITION BY bus ORDER BY time) AS n " +
+		"FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND) " +
+		"WHERE before IS NULL OR before < time - INTERVAL 5 SECONDS;"
+	api := newMockAPI(t)
+	c := endpointCluster(t, 1, nil, endpoint.Options{Name: "events", URL: api.URL + "/events"},
+		endpoint.Options{Name: "commands", URL: api.URL + "/commands"})
+	m := c.leader()
+	c.apply(m, "p.sql", keyedBus+
+		"CREATE STREAMING TABLE events OPTIONS (endpoint 'events', payload 'second', endpoint_late 'true')"+firsts+
+		"CREATE STREAMING TABLE commands OPTIONS (endpoint 'commands', payload 'second', endpoint_late 'false')"+firsts)
+
+	start := time.Now().Unix() - 100
+	a := &agent{t: t, name: "bus1", install: [16]byte{1}, addrs: c.addrs()}
+	for _, second := range []int64{0, 40, 98, 100} {
+		a.report(1, (start+second)*1000)
+	}
+	c.awaitSink(m, "events", "the live events", func(s deliver.Status) bool { return s.Rows == 3 })
+	c.awaitSink(m, "commands", "the live commands", func(s deliver.Status) bool { return s.Rows == 3 })
+	api.take("/events")
+	api.take("/commands")
+
+	// This reading adds an event, and retracts the one that follows it too soon. In the third, it changes only n.
+	a.report(1, (start+37)*1000)
+	var got []string
+	c.awaitSink(m, "events", "the new event", func(deliver.Status) bool {
+		got = append(got, api.take("/events")...)
+		return got != nil
+	})
+	c.awaitNotice(m, "a repair will include them", false)
+	for _, name := range []string{"events", "commands"} {
+		c.awaitSink(m, name, "all output", func(s deliver.Status) bool { return s.Lag == 0 })
+	}
+
+	if got = append(got, api.take("/events")...); !slices.Equal(got, []string{fmt.Sprint(start + 37)}) {
+		t.Errorf("the repair has sent the events %q, want only %d", got, start+37)
+	}
+	if got := api.take("/commands"); got != nil {
+		t.Errorf("the repair has sent the commands %q", got)
+	}
+	if s, err := c.status(m); err != nil || len(s.SinkGaps) > 0 {
+		t.Errorf("gaps: %+v, %v", s.SinkGaps, err)
+	}
+}

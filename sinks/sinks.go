@@ -137,7 +137,7 @@ type Batch struct {
 	// The next fields are set only for a table with an endpoint. The table's other sinks ignore them.
 	Recomputed bool // an edit or a forget has changed these current values at once, without a job
 	Forget     bool // the cause of OfJob or Recomputed is a forget
-	Correction bool // the endpoint gets the rows although they have OfJob or Recomputed; from feature level 10 on
+	Correction bool // the rows are sent although they have OfJob or Recomputed; a topic of events heeds this too
 
 	// The next fields are set only for a table with cassandra_table. The caller keeps such rows away from that
 	// destination.

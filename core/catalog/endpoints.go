@@ -58,6 +58,8 @@ func planEndpoint(p *engine.Plan, step *ddl.Step, t *sinks.Table) {
 		unsent = "Existing rows"
 	} else if t.Destinations.SendsJSON() {
 		unsent = "Existing rows, and those that a backfill, import or refresh adds,"
+	} else if t.Destinations.Endpoint.Late {
+		unsent = "Existing rows, and those of a backfill, import or refresh,"
 	}
 	step.Storage = append(step.Storage, fmt.Sprintf("%s: it gets new rows from now on. %s need signalbox sinks sync %[1]s --table %[3]s",
 		name, unsent, t.Name))

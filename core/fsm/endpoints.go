@@ -69,14 +69,19 @@ func (s *state) enableCorrections() {
 }
 
 // markCorrectedStep marks the rows of a step for the endpoints that take JSON. They get all that a repair or a forget
-// changes. The owner of an import or a refresh selects their rows.
+// changes. The owner of an import or a refresh selects their rows, and the owner of a repair selects its events.
 func (s *state) markCorrectedStep(step *job.Step) {
 	if step.Op != job.OpRevisions && !s.causedBy(step.ID, job.Repair, job.Forget) {
 		return
 	}
 	for _, j := range s.jobs.List() {
-		if j.ID == step.ID {
-			s.outbox.MarkCorrected(j.Names()...)
+		if j.ID != step.ID {
+			continue
+		}
+
+		s.outbox.MarkCorrected(j.Names()...)
+		if step.Op == job.OpRevisions && s.causedBy(j.ID, job.Repair) {
+			s.outbox.MarkEvents(j.Names()...)
 		}
 	}
 }
@@ -91,6 +96,11 @@ func (s *state) markCorrectedCommit(j *job.Job) {
 		if t.Retimed == nil || s.causedBy(j.ID, job.Repair, job.Forget) {
 			s.outbox.MarkCorrected(t.Table)
 		}
+	}
+
+	// An event cannot be retracted, so its deletion leaves no gap to fill.
+	if j.ChangedOnly && s.causedBy(j.ID, job.Repair) {
+		s.outbox.MarkEvents(j.Names()...)
 	}
 }
 

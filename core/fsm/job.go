@@ -83,6 +83,7 @@ func (m *Machine) jobStep(d []byte) error {
 	m.replacing = m.st.causedBy(step.ID, job.Import, job.Refresh)
 	m.backfilling = m.st.causedBy(step.ID, job.Import, job.Backfill)
 	m.noteCauseForEndpoints(step.ID)
+	m.repairing = m.repairing && step.Op != job.OpKnownEvents // the endpoint lacks nothing, so there is no gap
 	m.st.markCorrectedStep(&step)
 	if m.st.causedBy(step.ID, job.Backfill) {
 		m.backfillID = step.ID

@@ -38,6 +38,8 @@ type tableWriter struct {
 	compares bool
 	// selectsRevisions is set if the writer selects the rows for the table's endpoint; see revisions.go.
 	selectsRevisions bool
+	// knownEvents has the rows that onlyChanged has last found with the same payload; see events.go.
+	knownEvents map[engine.RowID]bool
 	// former has the rows that were in memory before the commit, which may have deleted some of them.
 	former engine.Changes
 
@@ -244,6 +246,9 @@ func (w *tableWriter) send(ctx context.Context, rows engine.Changes) error {
 	if w.selectsRevisions {
 		return w.task.sendAs(ctx, job.OpRevisions, rows)
 	}
+	if w.repairsEvents() {
+		return w.sendEvents(ctx, rows)
+	}
 	return w.task.send(ctx, rows)
 }
 
@@ -339,12 +344,16 @@ func (w *tableWriter) onlyChanged(ctx context.Context, rows engine.Changes, byID
 	copy(same, rows.Deleted)
 	ask := w.storedAround(rows)
 	ask.Before = 0
+	w.knownEvents = map[engine.RowID]bool{}
 	var was, is []byte
 	err := w.task.scanStored(ctx, ask, func(old engine.Changes) error {
 		for k, id := range old.IDs {
 			if i, found := byID.find(id); found {
 				was, is = appendRow(was[:0], old.Rows, k), appendRow(is[:0], rows.Rows, i)
 				same[i] = !rows.IsDeleted(i) && bytes.Equal(was, is)
+				if !same[i] && !rows.IsDeleted(i) && w.hasSamePayload(old.Rows, k, rows.Rows, i) {
+					w.knownEvents[id] = true
+				}
 			}
 		}
 		return nil

@@ -59,6 +59,11 @@ func (d Destinations) In(sink string) string {
 // IsCommand reports a table whose payload never follows a newer one on its MQTT topic.
 func (d Destinations) IsCommand() bool { return d.MQTTTopic != "" && d.Payload != "" && !d.MQTTLate }
 
+// SendsEvents reports whether the table's topic or endpoint gets payloads that must all arrive, in whatever order.
+func (d Destinations) SendsEvents() bool {
+	return d.Payload != "" && ((d.MQTTTopic != "" && d.MQTTLate) || (d.Endpoint.Name != "" && d.Endpoint.Late))
+}
+
 // Withholds reports whether write_from applies to a sink.
 func (d Destinations) Withholds(sink string) bool {
 	return d.WriteFrom != 0 && (sink == "cassandra" || sink == "kafka") && d.In(sink) != ""

@@ -161,7 +161,10 @@ func (w *pendingWrite) add(c candidate) {
 		return
 	}
 
-	if b.OfJob && !d.tracksNewest() {
+	// An event that a repair has found is published like one that arrives late.
+	isRepairedEvent := b.Correction && d.options.Payload != "" && !d.options.IsCommand
+	ofJob := b.OfJob && !isRepairedEvent
+	if ofJob && !d.tracksNewest() {
 		return
 	}
 	c.payload = row.Message(b, c.row)
@@ -170,19 +173,19 @@ func (w *pendingWrite) add(c candidate) {
 	}
 
 	newerTable := d.current(name).table
-	if !older && !b.OfJob {
+	if !older && !ofJob {
 		newerTable, older = w.supersededBy(name, c)
 	}
 
 	switch {
-	case err != nil && b.OfJob && !d.options.Retain: // the row would not be published, so it is not refused
+	case err != nil && ofJob && !d.options.Retain: // the row would not be published, so it is not refused
 	case err != nil:
 		w.refused = append(w.refused, sinks.Refusal{Batch: b, Row: c.row, Err: err})
-	case older && b.OfJob: // the topic keeps its newer row
+	case older && ofJob: // the topic keeps its newer row
 	case older && d.dropsStale():
 		w.dropped[b.Table.Name].Stale++
 		w.dropped[b.Table.Name].noteStale(staleTopic{name: name, newerTable: newerTable})
-	case b.OfJob:
+	case ofJob:
 		w.stage(name, c)
 		markFirstUnsent(name, c)
 		w.corrections[name] = c

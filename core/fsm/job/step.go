@@ -25,8 +25,11 @@ const (
 	OpAbandon           // ends the job if it is tentative
 	OpCancel            // ends the job at a user's request, if it has changed nothing
 	OpCompare           // adds Comparison, from feature.OwnedRows on
-	// OpRevisions is like OpRows, for rows that an endpoint gets in JSON too. It needs feature.EndpointCorrections.
+	// OpRevisions is like OpRows, for rows that an endpoint gets in JSON too, or for the events of a repair. It needs
+	// feature.EndpointCorrections.
 	OpRevisions
+	// OpKnownEvents is like OpRows, for rows of a repair whose events were sent before. It needs the same feature.
+	OpKnownEvents
 )
 
 // Step is a log item about a job. If Owner is not the job's owner, the step takes the job over, provided that Beat is
@@ -38,7 +41,7 @@ type Step struct {
 
 	// Each of the remaining fields belongs to one operation.
 
-	// Piece holds the rows of OpRows and OpRevisions. For OpMark, it is the name of the Source if the pass is
+	// Piece holds the rows of OpRows and its variants. For OpMark, it is the name of the Source if the pass is
 	// FromStored.
 	Piece    []byte
 	Job      Job             // OpBegin
@@ -86,7 +89,7 @@ func (s *Set) Apply(e Entry, step *Step) error {
 	j.Beat = e.Index
 
 	switch step.Op {
-	case OpRows, OpRevisions:
+	case OpRows, OpRevisions, OpKnownEvents:
 		return s.emit(e, j, step.Piece)
 	case OpFlush:
 		return s.flush(e, j)
@@ -125,9 +128,9 @@ func (s *Set) Apply(e Entry, step *Step) error {
 func (s *Step) needsUpgrade(e Entry) bool {
 	lacks := func(f feature.Feature) bool { return !feature.At(e.Engine.Level()).Has(f) }
 	switch {
-	case s.Op > OpRevisions:
+	case s.Op > OpKnownEvents:
 		return true
-	case s.Op == OpRevisions && lacks(feature.EndpointCorrections):
+	case s.Op >= OpRevisions && lacks(feature.EndpointCorrections):
 		return true
 	case s.Op == OpCompare && lacks(feature.OwnedRows):
 		return true

@@ -26,6 +26,16 @@ func (o *Outbox) MarkCorrected(tables ...string) {
 	}
 }
 
+// MarkEvents says that the job rows of some tables in the next Append have not been sent before, so that those which are
+// events can be sent.
+func (o *Outbox) MarkEvents(tables ...string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.sendsCorrections {
+		o.newEvents = append(o.newEvents, tables...)
+	}
+}
+
 // MarkRecomputed makes the next Append mark the changes of a table as sinks.Batch.Recomputed, if the table has an
 // endpoint.
 func (o *Outbox) MarkRecomputed(table string, byForget bool) {
@@ -59,6 +69,7 @@ func (o *Outbox) markTable(table string, kind byte) {
 func (o *Outbox) clearTableMarks() {
 	clear(o.recomputed)
 	o.corrected = nil
+	o.newEvents = nil
 }
 
 // endpointRecord refines the kind of a record, so that an endpoint can tell which rows to send.
@@ -75,16 +86,22 @@ func (o *Outbox) endpointRecord(kind byte, job JobMark, table string) byte {
 	return kind
 }
 
-// isCorrection reports whether a table's endpoint gets a record that is not live output. It gets all points, and no
-// payloads. The receiver of JSON may act on a row, so it gets only what is marked for it, and what a forget has changed.
+// isCorrection reports whether a table's endpoint, or its topic of events, gets a record that is not live output. It gets
+// all points, and no commands. The receiver of JSON or of events may act on a row, so it gets only what is marked for it.
+// JSON also includes what a forget has changed.
 func (o *Outbox) isCorrection(kind byte, table string) bool {
 	if !o.sendsCorrections || kind == recordRows {
 		return false
 	}
 
 	to := o.destinationsOf(table)
-	isMarked := isJobRecord(kind) && slices.Contains(o.corrected, table)
-	return to.SendsPoints() || (to.SendsJSON() && (isMarked || kind == recordPurgedRows))
+	return to.SendsPoints() || (isJobRecord(kind) && o.isMarked(table)) || (to.SendsJSON() && kind == recordPurgedRows)
+}
+
+// isMarked reports whether MarkCorrected or MarkEvents applies to a table.
+func (o *Outbox) isMarked(table string) bool {
+	to := o.destinationsOf(table)
+	return (to.SendsJSON() && slices.Contains(o.corrected, table)) || (to.SendsEvents() && slices.Contains(o.newEvents, table))
 }
 
 func hasEndpoint(t sinks.Table) bool { return t.Destinations.Endpoint.Name != "" }

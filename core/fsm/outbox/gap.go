@@ -37,7 +37,7 @@ const (
 	NewTables // the sink has taken the tables in Lost only since UpTo
 
 	// Repaired needs feature.Endpoints. A repair has changed rows that an endpoint gets only on request. From
-	// feature.EndpointCorrections on, those are only payloads that are events.
+	// feature.EndpointCorrections on, those are only events that it may have had before.
 	Repaired
 )
 

@@ -10,11 +10,9 @@ import (
 // own, which are dropped before any live rows.
 
 // needsJobSegment reports whether the changes of an entry belong in a segment of job rows. Such a segment has neither
-// deletions nor corrections in JSON, because its loss is no gap for those endpoints; see ignoresJobs.
+// deletions nor marked JSON or events, because its loss is no gap for their endpoints; see ignoresJobs.
 func (o *Outbox) needsJobSegment(job JobMark, changes []engine.Changes) bool {
-	isNeeded := func(c engine.Changes) bool {
-		return slices.Contains(c.Deleted, true) || (slices.Contains(o.corrected, c.Table) && o.destinationsOf(c.Table).SendsJSON())
-	}
+	isNeeded := func(c engine.Changes) bool { return slices.Contains(c.Deleted, true) || o.isMarked(c.Table) }
 	return o.tracksGaps && job.Alone && !slices.ContainsFunc(changes, isNeeded)
 }
 

@@ -121,6 +121,7 @@ type Outbox struct {
 	// See EnableCorrections.
 	sendsCorrections bool
 	corrected        []string // the tables of MarkCorrected, for the next Append
+	newEvents        []string // likewise, those of MarkEvents
 
 	// See SetPolicy.
 	policyMaxBytes int64 // Policy.MaxBytes; 0 means that there is no policy yet
