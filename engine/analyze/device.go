@@ -49,7 +49,7 @@ func (a *analyzer) deviceKey(r *rel, time int, groups groupColumns, onlyCounters
 			// No key was declared, or the relation lacks some of its columns.
 			by = a.assumedKey(r, from, groups.read)
 		} else if known.Recorded || (known.Certified && a.corrects(feature.SeparateSeries)) {
-			declared := a.withChannels(r, by, groups)
+			declared := a.withChannels(r, from, by, groups)
 			by = a.withInstrument(r, from, declared, onlyCounters)
 			if len(by) > len(declared) {
 				instrument = by[len(declared)]
@@ -63,17 +63,27 @@ func (a *analyzer) deviceKey(r *rel, time int, groups groupColumns, onlyCounters
 }
 
 // withChannels extends a key by the GROUP BY columns that may name a part of a device, such as a door with its own
-// counter. This is a guess, so it adds a notice.
-func (a *analyzer) withChannels(r *rel, key []int, groups groupColumns) []int {
+// counter. Unless such a column is named like a device, this is a guess. An ad hoc query then gets a notice. A continuous
+// query is refused, because nobody would see a notice beside its stored rows.
+func (a *analyzer) withChannels(r *rel, from *plan.Scan, key []int, groups groupColumns) []int {
 	for _, g := range groups.read {
-		at := r.attrs[g]
+		name := r.attrs[g].name
+		subject := strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), "_id"), "_name")
 		isName := slices.Contains(groups.names, g) && !isMeasured(r, g)
-		if isName && !slices.Contains(key, g) && !namesChangingValue(at.name) {
-			key = append(key, g)
-			a.notices = append(a.notices, fmt.Sprintf("Each %[1]s of a device counts as a series of its own, so totals are "+
-				"too high if a device returns to an earlier %[1]s. If it can, group by a subquery's %[1]s AS %[1]s_state; "+
-				"otherwise add %[1]s to the stream's key", at.name))
+		if !isName || slices.Contains(key, g) || namesChangingValue(subject) {
+			continue
 		}
+
+		if from.Stream && !namesDevice(subject, from.Table) {
+			panic(fail(a.positions[from], "AMBIGUOUS_SERIES", "42000", "the key of %[2]s lacks `%[1]s`, so it is unclear which "+
+				"readings a time-weighted aggregate connects. If each %[1]s measures on its own, add it to the key, or group by a "+
+				"subquery's %[1]s AS %[1]s_sensor. If a device has one %[1]s at a time, group by a subquery's %[1]s AS %[1]s_state",
+				name, from.Table))
+		}
+		key = append(key, g)
+		a.notices = append(a.notices, fmt.Sprintf("Each %[1]s of a device counts as a series of its own, so totals are "+
+			"too high if a device returns to an earlier %[1]s. If it can, group by a subquery's %[1]s AS %[1]s_state; "+
+			"otherwise add %[1]s to the stream's key", name))
 	}
 	return key
 }
