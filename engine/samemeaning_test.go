@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -55,7 +56,7 @@ func (s *meterSite) send(at int64, r meterReading) {
 	s.index++
 	out := apply(s.t, s.Engine, &engine.Input{Index: s.index, Time: at, Clock: at, Batches: []engine.StreamBatch{{Stream: "s", Rows: rows}}})
 	if len(out.Late)+len(out.Rejected) > 0 {
-		s.t.Fatal(lines(out))
+		s.t.Fatal(out.Late, out.Rejected)
 	}
 	for _, c := range out.Changes {
 		for i, id := range c.IDs {
@@ -88,15 +89,17 @@ func TestATableSeparatesSeriesAsAQueryDoes(t *testing.T) {
 	}{
 		{"meter", meters, "m0,2 m1,2"},
 		{"house", meters, "h,4"},
-		{"circuit", circuits, "c0,2 c1,2"},
+		{"circuit_sensor", circuits, "c0,2 c1,2"},
+		{"route_id", single, "t0,3 t1,2"},
 		{"tariff", single, "t0,3 t1,2"},
 		{"amps DIV 10", single, "0,3 1,2"},
 		{"band", single, "high,2 low,3"},
-		{"upper_circuit", circuits, "C0,2 C1,2"},
-		{"concat('input', amps)", inputs, "input0,2 input1,2"},
+		{"upper_sensor", circuits, "C0,2 C1,2"},
+		{"concat('input', probe)", inputs, "input0,2 input1,2"},
 	} {
 		query := "SELECT " + c.group + " AS g, counter_increase(kwh, time) AS used FROM (SELECT *, " +
-			"if(amps > 5, 'high', 'low') AS band, upper(circuit) AS upper_circuit FROM STREAM s) GROUP BY 1"
+			"if(amps > 5, 'high', 'low') AS band, upper(circuit) AS upper_sensor, circuit AS circuit_sensor, amps AS probe, " +
+			"tariff AS route_id FROM STREAM s) GROUP BY 1"
 		s := newMeterSite(t, "CREATE STREAMING TABLE x AS "+query, nil)
 		for i := range int64(6) {
 			s.send(meterStart+i*1e6, c.reading(i))
@@ -107,14 +110,25 @@ func TestATableSeparatesSeriesAsAQueryDoes(t *testing.T) {
 	}
 }
 
-func TestThePlanSaysWhichColumnsSeparateSeries(t *testing.T) {
-	const table = "CREATE STREAMING TABLE x AS SELECT circuit, counter_increase(kwh, time) AS used FROM STREAM s GROUP BY 1"
-	p, err := newMeterSite(t, "", nil).Plan(ddl.Change{SQL: []ddl.File{{Text: table}}})
-	if err != nil {
+func TestATableNeverGuessesItsSeries(t *testing.T) {
+	const table = "CREATE STREAMING TABLE q AS SELECT circuit, counter_increase(kwh, time) AS used FROM STREAM s GROUP BY 1"
+	_, err := newMeterSite(t, "", nil).Plan(ddl.Change{SQL: []ddl.File{{Text: table}}})
+	if err == nil || !strings.Contains(err.Error(), "circuit AS circuit_sensor") || !strings.Contains(err.Error(), "circuit AS circuit_state") {
+		t.Errorf("a new table: %v", err)
+	}
+
+	// One counter that is switched between two circuits is right as it is.
+	s := newMeterSite(t, table, func(o *engine.Options) { o.Level = feature.SeparateSeries.Level() - 1 })
+	s.Raise(engine.Level)
+	if err := errors.Join(s.Execute(table), s.UpgradeWithoutHistory()); err != nil {
 		t.Fatal(err)
 	}
-	if warning := p.Step(ddl.KindStreaming, "x").Warning; !strings.Contains(warning, "Each circuit of a device counts as a series") {
-		t.Errorf("the warning is %q", warning)
+	s.Engine = throughSnapshot(t, s.Engine, s.opt)
+	for i := range int64(6) {
+		s.send(meterStart+i*1e6, meterReading{circuit: fmt.Sprint("c", i%2), kwh: float64(i)})
+	}
+	if got := s.rows(); got != "c0,3 c1,2" || !isOutdated(s.Engine) {
+		t.Errorf("an existing table has %s; outdated: %t", got, isOutdated(s.Engine))
 	}
 }
 
@@ -208,6 +222,32 @@ func TestPeriodsCloseWithoutAWatermark(t *testing.T) {
 			if i%100 == 0 {
 				s.Engine = throughSnapshot(t, s.Engine, s.opt)
 			}
+		}
+	}
+}
+
+func TestPeriodsOfTimeWeightedAggregatesClose(t *testing.T) {
+	for _, watermark := range []string{"", "WATERMARK time DELAY OF INTERVAL 0 SECONDS"} {
+		script := "CREATE STREAMING TABLE x AS SELECT date_trunc('HOUR', time) AS hour, house, counter_increase(kwh, time) AS used " +
+			"FROM STREAM s " + watermark + " GROUP BY 1, 2"
+		s := newMeterSite(t, script, func(o *engine.Options) { o.MaxKeys = 50 })
+		reference := newMeterSite(t, script, func(o *engine.Options) { o.Level = feature.ImpliedWatermarks.Level() - 1 })
+
+		for _, site := range []*meterSite{s, reference} {
+			at := int64(meterStart)
+			for i := range int64(200) {
+				at += meterHour * 3 / 4
+				if i == 100 {
+					at += 72 * meterHour // the interval of a silent meter is divided among its hours
+				}
+				site.send(at, meterReading{kwh: float64(i * i)})
+			}
+		}
+
+		// The newest reading may still wait for the watermark.
+		got, want := strings.Fields(s.rows()), strings.Fields(reference.rows())
+		if n := len(want) - 2; len(got) < n || n < 200 || !slices.Equal(got[:n], want[:n]) {
+			t.Errorf("with %q:\n%s, want\n%s", watermark, got, want)
 		}
 	}
 }

@@ -36,6 +36,8 @@ type analyzer struct {
 
 	nested nested
 
+	// These fields are only set by withClosingPeriods.
+	closesPeriods    bool // the parts of spans close periods too
 	impliesWatermark bool // every stream has a WATERMARK without a delay
 
 	// These fields are only set by AdHoc.

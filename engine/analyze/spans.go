@@ -156,7 +156,8 @@ func (p *spanPlan) cutSpans(r *rel) *rel {
 		out = out.over(&plan.Filter{Input: out.node, Cond: started}) // earlier readings only serve as predecessors
 	}
 
-	cut := p.a.exploded(out, &plan.Explode{Array: expr.NewSpans(at, spans, x.steps, x.session), Inline: true, Late: true}, pos, parts...)
+	cut := p.a.exploded(out, &plan.Explode{Array: expr.NewSpans(at, spans, x.steps, x.session), Inline: true, Late: true,
+		ClosesPeriods: p.a.closesPeriods, Time: time}, pos, parts...)
 	out = x.withoutRepeats(pos, x.project(cut, spans))
 	if inRange != nil {
 		out = out.over(&plan.Filter{Input: out.node, Cond: inRange})

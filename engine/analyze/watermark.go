@@ -1,6 +1,7 @@
 package analyze
 
 import (
+	"slices"
 	"strings"
 
 	"signalbox/engine/column"
@@ -72,17 +73,18 @@ func (a *analyzer) watermark(r *rel, sc scope, w *sql.Watermark) *rel {
 }
 
 // withClosingPeriods returns written, the plan of q, unless that keeps a group for every period for ever. Such a query is
-// planned again as if its stream had a WATERMARK without a delay. It stays in update mode, and so emits the same rows,
-// provided that late readings revise them.
+// planned again so that its periods close, if necessary as if its stream had a WATERMARK without a delay. It stays in
+// update mode, and so emits the same rows, provided that late readings revise them.
 func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Query {
 	applies := written != nil && a.opt.Revises != nil && a.declared().Has(feature.ImpliedWatermarks)
-	if !applies || plan.KeptForEver(written.Root, 0) == "" || !canTakeWatermark(written) {
+	if !applies || !mayKeepPeriods(written.Root) || !canClosePeriods(written) {
 		return written
 	}
 
 	again := begin(a.cat, a.opt)
 	again.opt.Mode = plan.Update
-	again.impliesWatermark = true
+	again.closesPeriods = true
+	again.impliesWatermark = !hasWatermark(written.Root)
 	var closing *plan.Query
 	if expr.Try(func() { closing = again.analyze(q) }) != nil || !a.opt.Revises(closing) {
 		return written
@@ -90,13 +92,24 @@ func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Q
 	return closing
 }
 
-// canTakeWatermark reports whether a query in update mode aggregates one stream without a WATERMARK, and needs no group
-// again after its period has ended.
-func canTakeWatermark(q *plan.Query) bool {
+// mayKeepPeriods reports whether a plan may have periods that never close. The times of the parts of spans cannot be
+// traced to the stream, so any aggregation over them whose groups stay open counts.
+func mayKeepPeriods(root plan.Node) bool {
+	cutsSpans := func(n plan.Node) bool {
+		parts, ok := n.(*plan.Explode)
+		return ok && parts.Late
+	}
+	keepsParts := func(n *plan.Aggregate) bool { return n.EventKey < 0 && plan.Any(n, cutsSpans) }
+	return plan.KeptForEver(root, 0) != "" || slices.ContainsFunc(plan.Aggregates(root), keepsParts)
+}
+
+// canClosePeriods reports whether a query in update mode aggregates one stream, and needs no group again after its
+// period has ended.
+func canClosePeriods(q *plan.Query) bool {
 	streams := 0
 	for n := range plan.All(q.Root) {
 		switch n := n.(type) {
-		case *plan.Watermark, *plan.Recompute:
+		case *plan.Recompute:
 			return false
 		case *plan.Dedup: // it would drop every late reading
 			return false

@@ -222,7 +222,11 @@ func (s *State) lateness(st *sql.CreateStreamingTable, q *plan.Query, opts plan.
 		return opts.AllowedLateness
 	}
 
-	if plan.WaitsForLater(q.Root) && stream.Revises(q, feature.Retractions.Level()) {
+	closesParts := plan.Any(q.Root, func(n plan.Node) bool {
+		parts, ok := n.(*plan.Explode)
+		return ok && parts.ClosesPeriods
+	})
+	if closesParts || (plan.WaitsForLater(q.Root) && stream.Revises(q, feature.Retractions.Level())) {
 		return max(s.Lateness, waitLateness(q.Root, was.Planned))
 	}
 	return s.Lateness

@@ -163,6 +163,9 @@ func OverTime(n Node, e expr.Expr) expr.Expr {
 			n = x.Input
 		case *Analytic:
 			n = x.Input
+		case *Explode:
+			e = x.withInputTime(e)
+			n = x.Input
 		case *Join:
 			n = x.Left
 			if slices.Min(cols) >= len(n.Schema().Fields) {
@@ -175,6 +178,17 @@ func OverTime(n Node, e expr.Expr) expr.Expr {
 			}
 		}
 	}
+}
+
+// withInputTime replaces the start of a part in e by the time of its reading, if the parts close periods.
+func (n *Explode) withInputTime(e expr.Expr) expr.Expr {
+	in := n.Input.Schema().Fields
+	return expr.Rewrite(e, func(x expr.Expr) expr.Expr {
+		if i, plain := expr.ColumnOrdinal(x); plain && n.ClosesPeriods && i == len(in) {
+			return expr.NewColumn(n.Time, in[n.Time].Name, in[n.Time].Type)
+		}
+		return x
+	})
 }
 
 // expandWindowEdges replaces window.start and window.end in e by expressions over the time of the row. For sliding

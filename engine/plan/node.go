@@ -114,7 +114,11 @@ type Explode struct {
 	// Late is set if the elements are the parts of the interval since the previous reading. Their times may lie far
 	// behind the watermark.
 	Late bool
-	Out  *column.Schema
+	// ClosesPeriods lets the start of each part, which is the first appended column, close periods as the input's
+	// column Time does.
+	ClosesPeriods bool
+	Time          int
+	Out           *column.Schema
 }
 
 // WindowKind says which time-window function was used.
