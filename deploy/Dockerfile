@@ -1,5 +1,5 @@
 # Builds the image from a clone: docker build -f deploy/Dockerfile -t signalbox .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 RUN make build BIN=dist/root/usr/bin

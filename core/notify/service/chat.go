@@ -138,10 +138,12 @@ func slackKey(u *url.URL) *url.URL {
 	return &out
 }
 
-// teamsRequest sends to an Office 365 connector, which Microsoft is replacing with Workflows.
+// teamsRequest sends to the Workflows URL in the parameter host of a teams:// address.
 func teamsRequest(s *teams.Service, m Message) (*request, error) {
-	c := s.Config
-	return teamsCard(teams.BuildWebhookURL(c.Host, c.Group, c.Tenant, c.AltID, c.GroupOwner, c.ExtraID), m), nil
+	if s.Config.Host == "" {
+		return nil, &Failure{Final: true, Why: "the teams address has no webhook: put the Workflows URL into a secret, and name that instead"}
+	}
+	return teamsCard(s.Config.Host, m), nil
 }
 
 // workflowRequest sends to a Teams Workflows URL, which has the prefix "teams+".
@@ -149,8 +151,8 @@ func workflowRequest(u *url.URL, m Message) (*request, error) {
 	return teamsCard(strings.TrimPrefix(u.String(), "teams+"), m), nil
 }
 
-// teamsCard follows learn.microsoft.com: "Create incoming webhooks with Workflows". Both kinds of address take an
-// Adaptive Card.
+// teamsCard follows learn.microsoft.com: "Create incoming webhooks with Workflows". A webhook takes an Adaptive
+// Card.
 func teamsCard(address string, m Message) *request {
 	type object = map[string]any
 	body := []object{{"type": "TextBlock", "text": noMarkdown(m.Title), "weight": "bolder", "size": "medium", "wrap": true}}
@@ -198,7 +200,10 @@ func discordRequest(u *url.URL, m Message) (*request, error) {
 		return nil, err
 	}
 	c := s.Config
-	r := &request{url: discord.CreateAPIURLFromConfig(c), checkBody: expectNoHTML}
+	r := &request{url: "https://discord.com/api/webhooks/" + c.WebhookID + "/" + c.Token, checkBody: expectNoHTML}
+	if thread := strings.TrimSpace(c.ThreadID); thread != "" {
+		r.url += "?thread_id=" + url.QueryEscape(thread)
+	}
 	if c.JSON {
 		r.body = json.RawMessage(m.Text)
 		return r, nil

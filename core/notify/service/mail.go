@@ -31,7 +31,6 @@ func readMail(u *url.URL) (*smtp.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Config.FixEmailTags()
 	return s.Config, nil
 }
 
