@@ -333,7 +333,7 @@ func TestTestImports(t *testing.T) {
 	for line := range strings.Lines(string(out)) {
 		path, deps, _ := strings.Cut(strings.TrimSpace(line), " ")
 		name := strings.TrimPrefix(path, module)
-		for _, d := range strings.Split(deps, ",") {
+		for d := range strings.SplitSeq(deps, ",") {
 			dep, ours := strings.CutPrefix(d, module)
 			if ours && !mayImport(name, dep) && !anyMatch(dep, testsAlso) && !anyMatch(dep, testsOf[name]) {
 				t.Errorf("tests of %s import %s: not allowed by %q", name, dep, rule(name))

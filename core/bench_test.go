@@ -32,13 +32,11 @@ func BenchmarkCluster(b *testing.B) {
 	b.ResetTimer()
 	var wg sync.WaitGroup
 	for _, a := range all {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			if err := a.run(context.Background()); err != nil {
 				b.Error(err)
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	for _, m := range c.members {

@@ -136,7 +136,7 @@ func TestConditionsCanBeExempted(t *testing.T) {
 func TestConditionsOfAFollowerReachTheOthers(t *testing.T) {
 	databases := map[*member]*faultyDatabase{}
 	c := &cluster{t: t, withSinks: func(m *member) []sinks.Sink {
-		databases[m] = &faultyDatabase{memorySink: memorySink{scope: sinks.EveryNode, own: true, place: m.place}}
+		databases[m] = &faultyDatabase{scope: sinks.EveryNode, own: true, place: m.place}
 		return []sinks.Sink{databases[m]}
 	}}
 	c.begin(3)
@@ -220,7 +220,7 @@ func TestAConditionWithItsOwnStatusFieldIsNoNotice(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newVirtualSite(t)
 		s.open()
-		s.say(&wire.Report{Condition: wire.Condition{Problem: "a meter does not answer"}})
+		s.say(&wire.Report{Problem: "a meter does not answer"})
 		s.sendFor(time.Minute, healthyFreezers)
 		s.fires()
 		status := s.ask("GET", "/v1/status", "")

@@ -44,13 +44,11 @@ func TestEverythingIsAppliedOnceWhileLeadersComeAndGo(t *testing.T) {
 		all = append(all, a)
 	}
 	for _, a := range all {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			if err := a.run(ctx); err != nil {
 				t.Errorf("%s: %v after %d acknowledged", a.name, err, a.acked)
 			}
-		}()
+		})
 	}
 	first := c.leader()
 	c.crash(first)

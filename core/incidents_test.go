@@ -289,7 +289,7 @@ var incidents = []incident{
 		s.open()
 		s.report(condition.New(condition.AgentHint, "", "set linger"))
 		s.send("")
-		s.say(&wire.Report{Condition: wire.Condition{Problem: "a meter does not answer"}})
+		s.say(&wire.Report{Problem: "a meter does not answer"})
 		s.apply("b.sql", "CREATE STREAM g (time TIMESTAMP, id STRING, v DOUBLE) OPTIONS (key 'id')",
 			"b.yaml", freezerRule("Other", "g JOIN limits USING (id)", "v > highest"),
 			"c.yaml", "receivers: [{name: chat, url: 'file:chat', match: [alertname=Never]}]")

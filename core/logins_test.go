@@ -67,8 +67,7 @@ func postgresState(t *testing.T, m *member, password string) string {
 		_, err = conn.Exec(t.Context(), "SELECT 1").ReadAll()
 	}
 
-	var refusal *pgconn.PgError
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return refusal.Code
 	}
 	if err != nil {

@@ -63,7 +63,7 @@ const freezerStream = "CREATE STREAM f (time TIMESTAMP, id STRING, celsius DOUBL
 func newVirtualSite(t *testing.T) *virtualSite {
 	time.Sleep(time.Until(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)))
 	s := &virtualSite{t: t, cfg: config.Defaults[core.Config](), log: filepath.Join(t.TempDir(), "log"), stop: func() {}}
-	s.db = &faultyDatabase{memorySink: memorySink{scope: sinks.Leader, place: newPlace()}}
+	s.db = &faultyDatabase{scope: sinks.Leader, place: newPlace()}
 	s.cfg.DataDir = t.TempDir()
 	s.cfg.TickEvery = 10 * time.Second
 	s.cfg.LogFormat = "json"

@@ -23,7 +23,7 @@ func offer(t *testing.T, a *Agent, version, text string) (r wire.Rollout) {
 	fmt.Fprint(w, text)
 	w.Close()
 	a.post(func() {
-		a.managed.takeChunk(&wire.Chunk{Fetch: wire.Fetch{Version: version}, Size: body.Len(), Data: body.Bytes()})
+		a.managed.takeChunk(&wire.Chunk{Version: version, Size: body.Len(), Data: body.Bytes()})
 	})
 	until(t, "the outcome of "+version, func() bool {
 		r = a.Status().Config

@@ -41,7 +41,7 @@ func TestAlertFiresResolvesAndSurvivesRestore(t *testing.T) {
 	}
 	base := 1_700_000_000 * second
 	row := func(at, p int64) busRow {
-		return busRow{t: base + at*second, bus: "b1", passengers: i64(p), capacity: i64(50)}
+		return busRow{t: base + at*second, bus: "b1", passengers: new(p), capacity: i64(50)}
 	}
 	if got := transitions(apply(t, e, busInput(1, base, row(0, 49)))); got != "" {
 		t.Fatalf("49 of 50: %s", got)

@@ -125,7 +125,7 @@ func TestHavingKeepsState(t *testing.T) {
 	index := uint64(0)
 	push := func(bus string, n int64) string {
 		index++
-		out := apply(t, e, busInput(index, int64(index), busRow{t: at + int64(index), bus: bus, passengers: i64(n)}))
+		out := apply(t, e, busInput(index, int64(index), busRow{t: at + int64(index), bus: bus, passengers: new(n)}))
 		got := ""
 		for _, ch := range out.Changes {
 			if ch.Table == "q" {

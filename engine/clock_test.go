@@ -29,7 +29,7 @@ CREATE STREAMING TABLE old OPTIONS (mode 'update') AS SELECT now() - time > INTE
 				t.Fatal(err)
 			}
 		}
-		out := apply(t, e, &engine.Input{Index: uint64(i + 2), Time: start + at*second, Batches: []engine.StreamBatch{{Stream: "bus", Rows: busBatch([]busRow{{t: start, bus: "b", passengers: i64(int64(i))}})}}})
+		out := apply(t, e, &engine.Input{Index: uint64(i + 2), Time: start + at*second, Batches: []engine.StreamBatch{{Stream: "bus", Rows: busBatch([]busRow{{t: start, bus: "b", passengers: new(int64(i))}})}}})
 		for _, c := range out.Changes {
 			for r := range c.Rows.Len {
 				if got = append(got, c.Table+" "+rowText(c.Rows, r)); c.Deleted != nil && c.Deleted[r] {

@@ -181,7 +181,7 @@ func TestDestinationsDeleteARetractedRowWhileAnotherKeyExpires(t *testing.T) {
 	} {
 		e := newEngine(t, engine.DefaultOptions(), tableWith("totals", ttl, busTotals),
 			tableWith("latest", ttl, latest), tableWith("t", c[0], c[1]))
-		at := func(s int64, bus string, n int64) busRow { return busRow{t: s * second, bus: bus, passengers: i64(n)} }
+		at := func(s int64, bus string, n int64) busRow { return busRow{t: s * second, bus: bus, passengers: new(n)} }
 		apply(t, e, busInput(1, second, at(1, "silent", 9), at(1, "empties", 9)))
 		out := apply(t, e, busInput(2, 70*second, at(70, "empties", 0), at(70, "a", 8), at(70, "b", 8)))
 		var got []string

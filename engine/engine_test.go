@@ -102,7 +102,8 @@ func apply(t *testing.T, e *engine.Engine, in *engine.Input) *engine.Output {
 	return out
 }
 
-func i64(v int64) *int64 { return &v }
+//go:fix inline
+func i64(v int64) *int64 { return new(v) }
 
 const second = int64(1_000_000)
 
@@ -114,7 +115,7 @@ func randomRows(r *rand.Rand, n int, base int64) []busRow {
 			rows[i].route = fmt.Sprintf("r%d", r.Intn(3))
 		}
 		if r.Intn(10) > 0 {
-			rows[i].passengers = i64(r.Int63n(60))
+			rows[i].passengers = new(r.Int63n(60))
 		}
 		rows[i].capacity = i64(50)
 		if r.Intn(40) == 0 {

@@ -87,7 +87,7 @@ func TestHintsGiveTheAnswer(t *testing.T) {
 		}
 		var rows []busRow
 		for i, p := range []int64{10, 20, 15, 45} {
-			rows = append(rows, busRow{t: base + int64(i)*10*second, bus: "a", passengers: i64(p)})
+			rows = append(rows, busRow{t: base + int64(i)*10*second, bus: "a", passengers: new(p)})
 		}
 		apply(t, e, busInput(1, 1, rows...))
 		got := apply(t, e, &engine.Input{Index: 2, Time: 2, End: true}).Changes[0].Rows.Row(0)[0].F

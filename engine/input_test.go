@@ -207,7 +207,7 @@ func TestExtremeTimes(t *testing.T) {
 		for i := uint64(1); i < 12; i++ {
 			var rows []busRow
 			for range r.Intn(4) + 1 {
-				rows = append(rows, busRow{t: extremes[r.Intn(len(extremes))], bus: "a", route: "r", passengers: i64(r.Int63()), capacity: i64(1)})
+				rows = append(rows, busRow{t: extremes[r.Intn(len(extremes))], bus: "a", route: "r", passengers: new(r.Int63()), capacity: i64(1)})
 			}
 			apply(t, e, busInput(i, int64(i), rows...))
 		}

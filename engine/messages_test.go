@@ -24,7 +24,7 @@ func ruleWithSummary(summary string) ddl.Change {
 }
 
 func carrying(passengers int64) busRow {
-	return busRow{t: someMinute + 10*second, bus: "b1", passengers: i64(passengers)}
+	return busRow{t: someMinute + 10*second, bus: "b1", passengers: new(passengers)}
 }
 
 func TestARunawayTemplateStillAlerts(t *testing.T) {

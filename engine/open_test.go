@@ -20,7 +20,7 @@ func fiveBuses(t *testing.T, opt engine.Options, query string) *engine.Engine {
 	e := newEngine(t, opt, "CREATE STREAMING TABLE q AS "+query)
 	var rows []busRow
 	for n := range int64(5) {
-		rows = append(rows, busRow{t: 1e15, bus: fmt.Sprint("bus", n), passengers: i64(n)})
+		rows = append(rows, busRow{t: 1e15, bus: fmt.Sprint("bus", n), passengers: new(n)})
 	}
 	apply(t, e, &engine.Input{Index: 1, Time: 1e15, Batches: []engine.StreamBatch{{Stream: "bus", Rows: busBatch(rows)}}})
 	return e

@@ -25,7 +25,7 @@ func TestOverInAnyOrderOfArrival(t *testing.T) {
 		for i := range 50 { // two agents, of which each sends a bus the other sends too, often at the same times
 			rows := make([]busRow, 4)
 			for k := range rows {
-				rows[k] = busRow{t: base + int64(i/2)*2*second + r.Int63n(4)*second, bus: fmt.Sprintf("b%d", r.Intn(3)), passengers: i64(r.Int63n(50))}
+				rows[k] = busRow{t: base + int64(i/2)*2*second + r.Int63n(4)*second, bus: fmt.Sprintf("b%d", r.Intn(3)), passengers: new(r.Int63n(50))}
 			}
 			x := busInput(0, 0, rows...)
 			x.Batches[0].Origin = engine.Origin{Agent: fmt.Sprint("agent", i%2), Epoch: 1, Seq: uint64(i/2 + 1)}
@@ -60,7 +60,7 @@ func TestOverInAnyOrderOfArrival(t *testing.T) {
 func TestOverWithoutWatermark(t *testing.T) {
 	e := newEngine(t, engine.DefaultOptions(), `CREATE STREAMING TABLE q OPTIONS (state_ttl '1 minute') AS SELECT bus, passengers AS p, lag(passengers, 1, -1) OVER (PARTITION BY bus ORDER BY time) AS l FROM STREAM bus`)
 	at := func(s int64, bus string, p int64) busRow {
-		return busRow{t: 1_700_000_000*second + s*second, bus: bus, passengers: i64(p)}
+		return busRow{t: 1_700_000_000*second + s*second, bus: bus, passengers: new(p)}
 	}
 	for i, c := range []struct {
 		rows []busRow
@@ -96,7 +96,7 @@ func TestOverIsBounded(t *testing.T) {
 		if i >= 1000 {
 			low += i * second
 		}
-		out := apply(t, e, certify(busInput(uint64(i+1), i+1, busRow{t: base + i*second, bus: "a", passengers: i64(i)}), low, 1))
+		out := apply(t, e, certify(busInput(uint64(i+1), i+1, busRow{t: base + i*second, bus: "a", passengers: new(i)}), low, 1))
 		limited += len(out.Rejected)
 		for _, x := range out.Rejected {
 			if x.Reason != "state_limit" || i > 1000 {
@@ -115,7 +115,7 @@ func TestOverIsBounded(t *testing.T) {
 func TestOverWaitsForABacklog(t *testing.T) {
 	base := 1_700_000_000 * second
 	at := func(agent string, seq uint64, s, p int64) engine.StreamBatch {
-		x := busInput(0, 0, busRow{t: base + s*second, bus: agent, passengers: i64(p)}).Batches[0]
+		x := busInput(0, 0, busRow{t: base + s*second, bus: agent, passengers: new(p)}).Batches[0]
 		x.Origin = engine.Origin{Agent: agent, Epoch: 1, Seq: seq}
 		return x
 	}
@@ -244,7 +244,7 @@ func TestGrowthBetweenWindowsCounts(t *testing.T) {
 	var got []string
 	for _, x := range []struct{ at, passengers int64 }{{8, 9}, {2, 3}, {11, 12}, {29, 4}, {14, 18}} { // the counter restarts before 29
 		index++
-		got = append(got, lines(apply(t, e, busInput(index, int64(index), busRow{t: base + x.at*second, bus: "a", passengers: i64(x.passengers)})))...)
+		got = append(got, lines(apply(t, e, busInput(index, int64(index), busRow{t: base + x.at*second, bus: "a", passengers: new(x.passengers)})))...)
 	}
 	for _, c := range apply(t, e, &engine.Input{Index: index + 1, Time: int64(index + 1), End: true}).Changes {
 		for r := range c.Rows.Len {

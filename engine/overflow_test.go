@@ -205,13 +205,13 @@ func overflowRows(r *rand.Rand, n int, nonNegative bool) []busRow {
 	var rows []busRow
 	for range n {
 		t += r.Int63n(second / 2)
-		x := busRow{t: t - r.Int63n(4*second), bus: fmt.Sprintf("b%d", r.Intn(3)), route: []string{"", "r0", "r1"}[r.Intn(3)], passengers: i64(r.Int63n(9)), capacity: i64(r.Int63n(9)), speed: float64(r.Intn(3))}
+		x := busRow{t: t - r.Int63n(4*second), bus: fmt.Sprintf("b%d", r.Intn(3)), route: []string{"", "r0", "r1"}[r.Intn(3)], passengers: new(r.Int63n(9)), capacity: new(r.Int63n(9)), speed: float64(r.Intn(3))}
 		big := func() *int64 {
 			v := []int64{1 << 62, 1 << 61, 1<<63 - 1, 1 << 60}[r.Intn(4)] - r.Int63n(3)
 			if !nonNegative && r.Intn(2) == 0 {
 				v = -v
 			}
-			return i64(v)
+			return new(v)
 		}
 		switch r.Intn(12) {
 		case 0, 1:

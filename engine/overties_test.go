@@ -18,7 +18,7 @@ func TestLeadOrdersRowsOfOneTimeByFurtherKeys(t *testing.T) {
 		opt.Level = at
 		var rows []busRow
 		for _, passengers := range []int64{3, 1, 2} {
-			rows = append(rows, busRow{t: 10 * second, bus: "b1", passengers: i64(passengers)})
+			rows = append(rows, busRow{t: 10 * second, bus: "b1", passengers: new(passengers)})
 		}
 		in := busInput(1, 1, rows...)
 		in.End = true
@@ -43,7 +43,7 @@ func TestLeadKeepsOrderOfTiesThroughRestore(t *testing.T) {
 		FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND`
 	level := feature.OrderedLookAhead.Level()
 	row := func(at, passengers int64) busRow {
-		return busRow{t: at * second, bus: "b1", passengers: i64(passengers)}
+		return busRow{t: at * second, bus: "b1", passengers: new(passengers)}
 	}
 
 	for _, queuedAt := range []int{level, level - 1} {

@@ -99,7 +99,7 @@ func programOf(c *ddl.Catalog, loaded []tableRows, level int) (p Program) {
 				rows = t.rows
 			}
 		}
-		t := programTable{StaticTable: StaticTable{Name: r.Name, Rows: rows.Frozen()}, statement: len(p.sql) - 1}
+		t := programTable{Name: r.Name, Rows: rows.Frozen(), statement: len(p.sql) - 1}
 		if feature.At(level).Has(feature.AlertEpisodes) {
 			t.read = columnsRead(r, queries)
 		}

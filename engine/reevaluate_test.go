@@ -65,7 +65,7 @@ func TestAStaticTableChangesAlerts(t *testing.T) {
 		if name == "d" {
 			n = 30
 		}
-		sent = append(sent, busRow{t: base, bus: name, passengers: i64(n)})
+		sent = append(sent, busRow{t: base, bus: name, passengers: new(n)})
 	}
 	sent = append(sent, busRow{t: base, bus: "a"}) // a position without a count says nothing about the load
 	if got := causes(apply(t, e, busInput(1, base, sent...))); len(got) != 3 {
@@ -199,7 +199,7 @@ func TestAlertsOverFilteredTablesOutliveAnOutage(t *testing.T) {
 				if away {
 					c.LowWater, c.AgentsComplete, c.Behind = base, 0, []engine.Behind{{Agent: "shop", Reason: "offline", Low: base}}
 				} else {
-					rows := busBatch([]busRow{{t: base + at*second, bus: "a", passengers: i64(passengers)}})
+					rows := busBatch([]busRow{{t: base + at*second, bus: "a", passengers: new(passengers)}})
 					in.Batches = []engine.StreamBatch{{Stream: "bus", Rows: rows, Origin: engine.Origin{Agent: "shop", Epoch: 1, Seq: index}}}
 				}
 				in.Certified = []engine.Certified{c}
@@ -304,7 +304,7 @@ GROUP BY window(time, '1 hour'), bus HAVING max(passengers) > 50`)
 		if at > 5*3600 {
 			n = 10
 		}
-		in := busInput(index, base+at*second, busRow{t: base + at*second, bus: "a", passengers: i64(n)})
+		in := busInput(index, base+at*second, busRow{t: base + at*second, bus: "a", passengers: new(n)})
 		for _, c := range causes(apply(t, e, in)) {
 			got = append(got, time.Duration(at*1e9).String()+" "+c)
 		}

@@ -45,7 +45,7 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 	part := beginningAt(from)
 	complete := all.Start == coverage.Complete
 
-	out := Refresh{Backfill: Backfill{Table: r.Name}}
+	out := Refresh{Table: r.Name}
 	// ordinal is the column that dates the rows. If it is negative, there is none, and only the whole table can be
 	// recomputed.
 	ordinal, _, _ := part.Boundary()

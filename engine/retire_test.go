@@ -33,7 +33,7 @@ func (d *depot) send(at int64, buses ...string) string {
 	at = (1_700_000_000 + at) * second
 	var rows []busRow
 	for _, b := range buses {
-		rows = append(rows, busRow{t: at, bus: b, passengers: i64(map[string]int64{"b1": 50, "b2": 7, "b3": 1}[b]), capacity: i64(50)})
+		rows = append(rows, busRow{t: at, bus: b, passengers: new(map[string]int64{"b1": 50, "b2": 7, "b3": 1}[b]), capacity: i64(50)})
 	}
 	d.index++
 	return transitions(apply(d.T, d.e, busInput(d.index, at, rows...)))

@@ -41,7 +41,7 @@ func TestARevisionReplacesItsRowAbove(t *testing.T) {
 	base := 1_700_000_000 * second
 	base -= base % (100 * second)
 	at := func(i uint64, s int64, bus string, p int64) *engine.Input {
-		return busInput(i, int64(i)*20*second, busRow{t: base + s*second, bus: bus, passengers: i64(p)})
+		return busInput(i, int64(i)*20*second, busRow{t: base + s*second, bus: bus, passengers: new(p)})
 	}
 	l := latest{rev: map[engine.RowID]uint32{}, row: map[engine.RowID]string{}}
 	step := func(in *engine.Input) *engine.Output {
@@ -191,8 +191,7 @@ func TestUpdatedRowsAreNotCounted(t *testing.T) {
 }
 
 func unjoined(err error) error {
-	var m *ddl.Mistake
-	if errors.As(err, &m) {
+	if m, ok := errors.AsType[*ddl.Mistake](err); ok {
 		return m.Err
 	}
 	return err
@@ -281,7 +280,7 @@ func TestAnEditedQueryGoesOn(t *testing.T) {
 	} {
 		e := newEngine(t, engine.DefaultOptions(), `CREATE STREAMING TABLE a OPTIONS (allowed_lateness '1 hour') AS `+perBus, "CREATE STREAMING TABLE b AS "+c.was)
 		at := func(i uint64, s, p int64) {
-			apply(t, e, busInput(i, int64(i)*20*second, busRow{t: 1_700_000_000*second + s*second, bus: "x", passengers: i64(p)}))
+			apply(t, e, busInput(i, int64(i)*20*second, busRow{t: 1_700_000_000*second + s*second, bus: "x", passengers: new(p)}))
 			e = throughSnapshot(t, e, engine.DefaultOptions())
 		}
 		at(1, 5, 10)

@@ -154,7 +154,7 @@ func TestOptionsOfStaticTables(t *testing.T) {
 		"key 'freezer', source 'erp', every '10 milliseconds'":    "at least",
 		"key 'freezer', source 'erp', query 'DELETE FROM t'":      "begins with DELETE",
 		"key 'freezer', source 'erp', query 'SELECT 1; SELECT 2'": "several statements",
-		"owner 'me'": "the options are key, source",
+		"owner 'me'":                                              "the options are key, source",
 	} {
 		err := New(Options{}).Execute(limitsTable + " OPTIONS (" + options + ")")
 		if want != "" {

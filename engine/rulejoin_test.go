@@ -413,7 +413,7 @@ func TestJoinedRulesIgnoreRestartsAndOtherRows(t *testing.T) {
 			var got, other []alert.Transition
 			switch action := random.IntN(10); {
 			case action < 4:
-				wait, reading := 1+random.Int64N(30), busRow{bus: name, route: zone, passengers: i64(random.Int64N(10))}
+				wait, reading := 1+random.Int64N(30), busRow{bus: name, route: zone, passengers: new(random.Int64N(10))}
 				got, other = plain.after(wait, reading), disturbed.after(wait, reading)
 			case action < 6:
 				got = plain.after(1)

@@ -76,7 +76,7 @@ func TestATotalCountsEveryRow(t *testing.T) {
 	for i := range uint64(3) {
 		rows := make([]busRow, 1000)
 		for k := range rows {
-			rows[k] = busRow{t: 1_700_000_000*second + int64(i), bus: fmt.Sprint("b", k), route: "r", passengers: i64(int64(i))}
+			rows[k] = busRow{t: 1_700_000_000*second + int64(i), bus: fmt.Sprint("b", k), route: "r", passengers: new(int64(i))}
 		}
 		apply(t, e, &engine.Input{Index: i + 1, Time: int64(i) * second, Batches: []engine.StreamBatch{{Stream: "bus", Rows: busBatch(rows)}}})
 		e = throughSnapshot(t, e, opt)

@@ -50,7 +50,7 @@ func goldenInput(i int) *engine.Input {
 	}
 	var rows []busRow
 	for range 8 {
-		x := busRow{t: base - r.Int63n(8*second), bus: fmt.Sprintf("bus-%d", r.Intn(11)), passengers: i64(r.Int63n(50)), capacity: i64(50 + r.Int63n(3)), speed: float64(r.Intn(90)) / 2}
+		x := busRow{t: base - r.Int63n(8*second), bus: fmt.Sprintf("bus-%d", r.Intn(11)), passengers: new(r.Int63n(50)), capacity: new(50 + r.Int63n(3)), speed: float64(r.Intn(90)) / 2}
 		if r.Intn(9) > 0 {
 			x.route = fmt.Sprintf("r%d", r.Intn(4))
 		}

@@ -133,10 +133,10 @@ func TestPartsAddUpToTheWhole(t *testing.T) {
 				for i := range rows {
 					rows[i].t = from.UnixMicro() + (int64(i)*20+r.Int63n(20))*tick
 					rows[i].route = fmt.Sprintf("r%d", r.Intn(3))
-					if rows[i].capacity = i64(int64(i)*10 + r.Int63n(8)); r.Intn(5) == 0 {
+					if rows[i].capacity = new(int64(i)*10 + r.Int63n(8)); r.Intn(5) == 0 {
 						rows[i].capacity = nil
 					} else if r.Intn(9) == 0 {
-						rows[i].capacity = i64(r.Int63n(20)) // it began anew
+						rows[i].capacity = new(r.Int63n(20)) // it began anew
 					}
 				}
 				source := "STREAM bus WATERMARK time DELAY OF INTERVAL 3 HOURS "
@@ -208,7 +208,7 @@ func TestKeyOfARunningStream(t *testing.T) {
 	e := newEngine(t, engine.DefaultOptions(), `CREATE STREAMING TABLE grown AS SELECT bus, counter_increase(capacity, time) AS n FROM STREAM bus GROUP BY bus`,
 		`CREATE STREAMING TABLE readings AS SELECT route, count(*) AS n FROM STREAM bus GROUP BY route`)
 	at := func(i uint64, n int64) *engine.Input {
-		return busInput(i, int64(i), busRow{t: 1_800_000_000*second + int64(i)*second, bus: "a", route: "r", capacity: i64(n)})
+		return busInput(i, int64(i), busRow{t: 1_800_000_000*second + int64(i)*second, bus: "a", route: "r", capacity: new(n)})
 	}
 	apply(t, e, at(1, 10))
 	apply(t, e, at(2, 13))

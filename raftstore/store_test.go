@@ -219,8 +219,8 @@ func (c *cluster) has(nd *node, v string) {
 	for {
 		ch := nd.store.Applied()
 		l := nd.sm.list()
-		for i := len(l) - 1; i >= 0; i-- {
-			if l[i] == v {
+		for _, v0 := range slices.Backward(l) {
+			if v0 == v {
 				return
 			}
 		}

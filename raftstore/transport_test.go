@@ -45,7 +45,7 @@ func TestHeartbeatsOfANewTermWaitForTheMainLoop(t *testing.T) {
 	waits := func(term uint64) (waited bool) {
 		answered := make(chan error, 1)
 		go func() {
-			beat := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("b")}, Term: term}
+			beat := raft.AppendEntriesRequest{Addr: []byte("b"), Term: term}
 			answered <- other.AppendEntries("a", own.LocalAddr(), &beat, &raft.AppendEntriesResponse{})
 		}()
 		var rpc raft.RPC

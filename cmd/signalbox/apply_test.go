@@ -380,8 +380,8 @@ func TestApplyAsksBeforeSomethingIsLost(t *testing.T) {
 	u.runs("apply p.sql")
 	answer := func(text string) (string, error) {
 		var out bytes.Buffer
-		a := applyRun{interactive: true, in: &typist{text: text, before: func() { u.runs("apply other.sql") }}, out: &out, core: admin.New(u.url)}
-		a.Files = []catalog.File{catalog.Text("drop.sql", "DROP STREAMING TABLE route_load")}
+		a := applyRun{interactive: true, in: &typist{text: text, before: func() { u.runs("apply other.sql") }}, out: &out, core: admin.New(u.url),
+			Files: []catalog.File{catalog.Text("drop.sql", "DROP STREAMING TABLE route_load")}}
 		err := a.run(t.Context())
 		return out.String(), err
 	}

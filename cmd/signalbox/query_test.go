@@ -96,7 +96,7 @@ func everyType() *column.Batch {
 func TestQueryPrintsAsReplay(t *testing.T) {
 	rows := everyType()
 	url := node(t, still{rows: rows})
-	for _, format := range strings.Split(strings.TrimSuffix(output.Formats, ", prometheus"), ", ") { // which does not take every type
+	for format := range strings.SplitSeq(strings.TrimSuffix(output.Formats, ", prometheus"), ", ") { // which does not take every type
 		var want bytes.Buffer
 		w, err := output.New(format, &want, rows.Schema)
 		if err != nil {

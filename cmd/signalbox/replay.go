@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,10 +123,8 @@ func readTexts(opt *replay.Options, schemas []string, query string) error {
 	}
 
 	if query == "-" {
-		for _, in := range opt.Inputs {
-			if in == "-" {
-				return errcode.Errorf(errcode.Invalid, "--query - and --input - cannot both read standard input")
-			}
+		if slices.Contains(opt.Inputs, "-") {
+			return errcode.Errorf(errcode.Invalid, "--query - and --input - cannot both read standard input")
 		}
 		text, err := io.ReadAll(textfile.Reader(os.Stdin))
 		opt.Query = replay.File{Name: "stdin", Text: string(text)}

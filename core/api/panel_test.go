@@ -94,7 +94,7 @@ func TestARangeThatSelectsAllRowsIsReported(t *testing.T) {
 }
 
 func TestZoneAppliesToEveryTimeWithoutAnOffset(t *testing.T) {
-	for _, text := range strings.Split("2025-12-01,2025-12-01 00:00,2025-12-01 00:00:00.000,2025-12-01T00:00,"+
+	for text := range strings.SplitSeq("2025-12-01,2025-12-01 00:00,2025-12-01 00:00:00.000,2025-12-01T00:00,"+
 		"2025-12-01T00:00:00,2025-12-01T08:00Z,2025-12-01T09:00:00+01:00", ",") {
 		from, _, err := readBounds(url.Values{"from": {text}, "zone": {"America/Los_Angeles"}}, time.Now())
 		if err != nil || !from.Equal(time.Date(2025, 12, 1, 8, 0, 0, 0, time.UTC)) {

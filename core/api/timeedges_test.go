@@ -97,7 +97,7 @@ func TestASessionAcrossMidnightCountsInOneTotalAndIsListedOnBothDays(t *testing.
 				"SELECT sum(n) FROM (SELECT DISTINCT id, n FROM " + table + ") GROUP BY id": total,
 				"SELECT sum(n) FROM (SELECT id, n FROM " + table + " LIMIT 9) GROUP BY id":  total,
 
-				"SELECT n FROM " + table:                                     "[2.0]",
+				"SELECT n FROM " + table: "[2.0]",
 				"SELECT count(*) FROM (SELECT 1 FROM " + table + " LIMIT 9)": "[1]", // the count above a list
 			} {
 				if got, notice := p.get(query, plantRange(24*day, 24*day+24)); got != want || notice != "" {

@@ -245,7 +245,7 @@ func (c *Catalog) finishImport(ctx context.Context, r ImportRequest, end fsm.Imp
 // importRequest returns the job request for the readings between two event times, both inclusive.
 func importRequest(stream string, from, to int64) recompute.Request {
 	period := engine.Period{From: from, To: to + 1}
-	return recompute.Request{Request: job.Request{Cause: job.Import, Stream: stream, Range: period}}
+	return recompute.Request{Cause: job.Import, Stream: stream, Range: period}
 }
 
 // estimateImport adds the estimate and the sinks' warnings to the answer of ImportPlan. It adds nothing if planning

@@ -370,7 +370,7 @@ func (d *difference) alert(side int, t *alert.Transition) {
 		return
 	}
 
-	f := &firing{id: t.ID, rule: t.Group + "/" + t.Rule, from: t.At, ends: math.MaxInt64, Firing: Firing{At: formatTime(t.At)}}
+	f := &firing{id: t.ID, rule: t.Group + "/" + t.Rule, from: t.At, ends: math.MaxInt64, At: formatTime(t.At)}
 	var who []string
 	for _, l := range t.Labels {
 		if slices.Contains(d.by[f.rule], l.Name) {

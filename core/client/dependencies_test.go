@@ -19,7 +19,7 @@ func TestDependenciesStaySmall(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, dep := range strings.Fields(string(out)) {
+	for dep := range strings.FieldsSeq(string(out)) {
 		if !slices.Contains(allowed, dep) && !strings.HasPrefix(dep, "golang.org/x/text/") {
 			t.Errorf("core/client depends on %s", dep)
 		}

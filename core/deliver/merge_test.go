@@ -144,7 +144,7 @@ func (s *editedStore) Prepare(_ context.Context, tables []sinks.Table) error {
 // The commit may have rows of the newer definition, which results.db would set aside for the older one.
 func TestAStoreIsNotPreparedForAnObsoleteDefinition(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		db := &editedStore{latestStore: latestStore{database: database{newSink("db", sinks.EveryNode)}}}
+		db := &editedStore{database: database{newSink("db", sinks.EveryNode)}}
 		w, _ := start(t, db)
 		define := func(keep time.Duration) {
 			w.ob.Define([]sinks.Table{{Name: "t", Schema: &schema, Retention: keep}})

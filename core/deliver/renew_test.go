@@ -66,7 +66,7 @@ func TestADatabaseThatBeganAnewIsFilled(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				s := &renewable{ownPlace: ownPlace{sink: newSink("db", sinks.EveryNode), copyAt: 7}, damaged: c.damaged}
+				s := &renewable{sink: newSink("db", sinks.EveryNode), copyAt: 7, damaged: c.damaged}
 				s.upTo = c.at
 				ob, err := outbox.New(outbox.Options{SegmentBytes: 1})
 				if err != nil {
@@ -112,7 +112,7 @@ func TestADatabaseThatBeganAnewIsFilled(t *testing.T) {
 func TestADatabaseStaysWhileTheLogIsReplayed(t *testing.T) {
 	for ends := range 4 { // after so many questions
 		bubble.Test(t, func(t *testing.T) {
-			s := &renewable{ownPlace: ownPlace{sink: newSink("db", sinks.EveryNode)}}
+			s := &renewable{sink: newSink("db", sinks.EveryNode)}
 			s.upTo = 10
 			ob, err := outbox.New(outbox.Options{SegmentBytes: 1})
 			if err != nil {

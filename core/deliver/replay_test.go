@@ -32,7 +32,7 @@ func (s *mirrored) Prepare(_ context.Context, tables []sinks.Table) error {
 
 func TestASinkAheadOfTheReplayNeverSeesOlderState(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		s := &mirrored{ownPlace: ownPlace{sink: newSink("db", sinks.EveryNode)}}
+		s := &mirrored{sink: newSink("db", sinks.EveryNode)}
 		s.upTo = 10
 		ob, err := outbox.New(outbox.Options{})
 		if err != nil {

@@ -124,7 +124,7 @@ func (db *databaseDriver) resend(ctx context.Context, ob *outbox.Outbox) (more b
 	case !takesSpan(ob, db.sink, span) || span.From > span.To:
 		err = db.advance(ctx, progress)
 	case db.resending == nil:
-		next := &resending{page: page{gap: gap, span: span}, progress: progress, definitions: definitions}
+		next := &resending{gap: gap, span: span, progress: progress, definitions: definitions}
 		db.beginPage(ctx, ob, next)
 		return false
 	default:

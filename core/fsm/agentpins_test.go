@@ -72,7 +72,7 @@ func newTroubledFleet(t *testing.T, level int, seed uint64) *troubledFleet {
 		}
 	}
 	for i := range 6 {
-		a := &troubledAgent{link: link{name: fmt.Sprint("b", i), capacity: 1 + 3*i}}
+		a := &troubledAgent{name: fmt.Sprint("b", i), capacity: 1 + 3*i}
 		f.agents = append(f.agents, a)
 		f.connect(a)
 	}
@@ -178,7 +178,7 @@ func (f *troubledFleet) trouble(a *troubledAgent) {
 	}
 	report := func(stop wire.Stop) fsm.Item {
 		return fsm.ReportItem(a.name, a.hello.Session, &wire.Report{LastMessage: f.clock * 1000, Unsent: f.Uint64N(2),
-			Condition: wire.Condition{Stop: stop, Managed: f.IntN(2) == 0}})
+			Stop: stop, Managed: f.IntN(2) == 0})
 	}
 	troubles := []func(){
 		func() { leave(fsm.TickItem()) },
@@ -209,7 +209,7 @@ func (f *troubledFleet) trouble(a *troubledAgent) {
 			f.submit(fsm.GrantItem(&old))
 		},
 		func() { // a copy under another name
-			clone := troubledAgent{link: link{name: a.name + "x"}, hello: a.hello, sent: a.sent}
+			clone := troubledAgent{name: a.name + "x", hello: a.hello, sent: a.sent}
 			f.connect(&clone)
 		},
 		func() { // an undecodable batch, its duplicate, a conflict, a gap and a wrong epoch

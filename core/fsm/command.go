@@ -357,7 +357,7 @@ func RetireDeviceItem(stream string, key map[string]string, why string) Item {
 }
 
 func (m *Machine) retireDevice(d []byte) Result {
-	x := retiredDevice{deviceKey: deviceKey{key: map[string]string{}}}
+	x := retiredDevice{key: map[string]string{}}
 	if err := wire.ReadRecord(d, "retire-device item", &x); err != nil {
 		return refuse(err)
 	}

@@ -319,7 +319,7 @@ func (f *fleet) certified(sent []fsm.Item) {
 		}
 		var named []string
 		if text := rows.Cols[5].Str(i); text != "" {
-			for _, x := range strings.Split(text, ", ") {
+			for x := range strings.SplitSeq(text, ", ") {
 				name, _, _ := strings.Cut(x, " ")
 				named = append(named, name)
 			}

@@ -313,7 +313,7 @@ func (b *dayBus) reference(r dayRule, end int64) (out []string) {
 			say(now, "resolved")
 		}
 	}
-	for now := int64(0); now < end; now++ {
+	for now := range end {
 		for ; i < len(b.heard) && b.heard[i].at <= now; i++ {
 			p := b.heard[i].passengers
 			yes, no := p > r.over, p >= 0 && p <= r.under

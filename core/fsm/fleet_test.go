@@ -15,7 +15,7 @@ import (
 
 func (w *network) signOff(l *link, how wire.Stop) {
 	l.down = true
-	w.entry(fsm.ReportItem(l.name, [16]byte{}, &wire.Report{Condition: wire.Condition{Stop: how}, Unsent: uint64(len(l.backlog))}))
+	w.entry(fsm.ReportItem(l.name, [16]byte{}, &wire.Report{Stop: how, Unsent: uint64(len(l.backlog))}))
 }
 
 func (w *network) reconnect(l *link) {
@@ -57,7 +57,7 @@ func TestOnlyAParkedAgentWithoutBacklogReleasesWindows(t *testing.T) {
 
 func TestLateSignOffDoesNotParkTheNextProcess(t *testing.T) {
 	w := newNetwork(t, 3, 1, "")
-	late := fsm.ReportItem("b0", [16]byte{9}, &wire.Report{Condition: wire.Condition{Stop: wire.Parked}})
+	late := fsm.ReportItem("b0", [16]byte{9}, &wire.Report{Stop: wire.Parked})
 	apply(t, w.m, w.index+1, fsm.EncodeEntry(nil, fsm.Header{Clock: w.clock}, []fsm.Item{late}))
 	if a := w.m.Status().Agents[0]; a.StateName() != "live" {
 		t.Errorf("%+v", a)
@@ -136,7 +136,7 @@ func TestAFiringAlertKeepsItsStateWhileParked(t *testing.T) {
 func TestDiagnosisOfALiveAgent(t *testing.T) {
 	w := newNetwork(t, 3, 1, "")
 	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Full, from: door, by: [bus], expr: n > 1, on_board: true}]}]"))
-	report := &wire.Report{Condition: wire.Condition{Managed: true}, Started: w.clock * 1000, Month: w.clock * 1000, BytesSent: 7}
+	report := &wire.Report{Managed: true, Started: w.clock * 1000, Month: w.clock * 1000, BytesSent: 7}
 	w.entry(fsm.ReportItem("b0", [16]byte{}, report))
 	restored := func() fsm.Diagnosis { return w.twin.Status().Agents[0].Diagnosis }
 	w.pass(610)
@@ -155,7 +155,7 @@ func TestDiagnosisOfALiveAgent(t *testing.T) {
 
 func TestALostSessionIsAReason(t *testing.T) {
 	w := newNetwork(t, 4, 1, "")
-	report := &wire.Report{Condition: wire.Condition{SilentTopics: "a"}, Started: w.clock * 1000}
+	report := &wire.Report{SilentTopics: "a", Started: w.clock * 1000}
 	report.AddHint(wire.LostSession)
 	w.entry(fsm.ReportItem("b0", [16]byte{}, report))
 	w.expectAgent("live: no message yet on a; " + wire.LostSession + ".")
@@ -164,7 +164,7 @@ func TestALostSessionIsAReason(t *testing.T) {
 func TestAHintIsANoticeAndNoProblem(t *testing.T) {
 	for _, problem := range []string{"", "the spool is full"} {
 		w := newNetwork(t, 4, 1, "")
-		report := &wire.Report{Condition: wire.Condition{Problem: problem}, Started: w.clock * 1000}
+		report := &wire.Report{Problem: problem, Started: w.clock * 1000}
 		report.AddHint("set it; or do not")
 		w.entry(fsm.ReportItem("b0", [16]byte{}, report))
 		w.expectAgent("live: " + problem + ".")

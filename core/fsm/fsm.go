@@ -233,7 +233,7 @@ func (m *Machine) newState() (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &state{meta: meta{group: m.opts.Group, level: m.opts.Engine.Level}, outbox: ob}
+	s := &state{group: m.opts.Group, level: m.opts.Engine.Level, outbox: ob}
 	s.conditions = map[string]string{}
 	s.host.log = logging.OrDiscard(m.opts.Log)
 	s.tracker = agents.New(&s.host, m.agentLimits(s), s.features())

@@ -273,12 +273,12 @@ func TestVerdicts(t *testing.T) {
 
 // sqlItem is a change by a script.
 func sqlItem(text string) fsm.Item {
-	return fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: text}}}})
+	return fsm.ChangeItem(fsm.Change{SQL: []ddl.File{{Text: text}}})
 }
 
 // rulesItem is a change by a rule file.
 func rulesItem(text string) fsm.Item {
-	return fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Text: text}}}})
+	return fsm.ChangeItem(fsm.Change{Rules: []ddl.File{{Text: text}}})
 }
 
 // bomb panics in one entry.

@@ -85,7 +85,7 @@ func TestGoldenEntry(t *testing.T) {
 		fsm.BatchItem(wire.BatchID{Agent: "depot", Epoch: 3, Seq: 4}, wire.Hash{5}, []byte("body")),
 		fsm.LeaderReadyItem(fsm.LeaderReady{Term: 6, Node: "core1", Cluster: "ff10cb7111d8", Sinks: []string{"cassandra", "sqlite@core1"}}),
 		fsm.TickItem(), fsm.CheckItem(7, 8), fsm.PassItem(fsm.Pass{Kind: fsm.PassToken, Name: "ann", Role: "read", Hash: [32]byte{12}, Ends: 13}), fsm.RevokeItem(fsm.Pass{Kind: fsm.PassInvite, Name: "bus1"}), retire, fsm.ChunkItem(u, 1, []byte("rows")),
-		fsm.ChangeItem(fsm.Change{Change: ddl.Change{Set: "ops", Base: 9, SQL: []ddl.File{{Name: "a.sql", Text: "DROP STREAM x"}}}, Uploads: []fsm.Upload{u}}),
+		fsm.ChangeItem(fsm.Change{Set: "ops", Base: 9, SQL: []ddl.File{{Name: "a.sql", Text: "DROP STREAM x"}}, Uploads: []fsm.Upload{u}}),
 		fsm.SinkAckItem(fsm.SinkAck{Cursors: []fsm.SinkCursor{{Name: "sqlite@core1", UpTo: 10}}, Refused: []fsm.SinkRefusal{{Sink: "cassandra", Table: "t", Detail: "too long", Row: "{}", Time: 11}}}),
 	})
 	want, err := os.ReadFile(path)

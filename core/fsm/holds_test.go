@@ -30,7 +30,7 @@ func (w *network) expectProvisional(table string, want ...string) {
 }
 
 func (w *network) parkHolding(l *link) {
-	signOff := &wire.Report{Condition: wire.Condition{Stop: wire.Parked}}
+	signOff := &wire.Report{Stop: wire.Parked}
 	signOff.AddHint(wire.OpenWindows)
 	l.down = true
 	w.entry(fsm.ReportItem(l.name, [16]byte{}, signOff))

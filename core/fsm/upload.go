@@ -185,7 +185,7 @@ func uploadPieces(b []byte, us []upload) [][]byte {
 // readUploads decodes what uploadPieces has written.
 func readUploads(r *codec.Reader) (out []upload) {
 	for range r.Count() {
-		u := upload{Upload: Upload{Table: r.String(), ID: r.Hash(), Parts: r.Int()}}
+		u := upload{Table: r.String(), ID: r.Hash(), Parts: r.Int()}
 		for range u.Parts {
 			if r.Err() != nil {
 				return nil

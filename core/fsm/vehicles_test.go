@@ -25,7 +25,7 @@ func TestPendingAlertWaitsOnlyForVehicles(t *testing.T) {
 	}
 	signedOff := func(how wire.Stop) func(*network) {
 		return func(w *network) {
-			w.entry(fsm.ReportItem("b0", [16]byte{}, &wire.Report{Condition: wire.Condition{Stop: how}}))
+			w.entry(fsm.ReportItem("b0", [16]byte{}, &wire.Report{Stop: how}))
 			w.relaunch(w.links[0], 1)
 		}
 	}

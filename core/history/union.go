@@ -89,7 +89,7 @@ func (list *unions) add(rows *column.Batch) *source {
 	if i < 0 {
 		s := *rows.Schema
 		i = len(*list)
-		*list = append(*list, &union{layout: layout{schema: &s}, narrowest: len(s.Fields),
+		*list = append(*list, &union{schema: &s, narrowest: len(s.Fields),
 			agents: column.New(column.Of(column.String), 0)})
 	}
 

@@ -316,5 +316,5 @@ func undo(now *keyed.State, later []keyed.Version) (_ tableMark, ok bool) {
 	}
 
 	return tableMark{index: version.Index, name: now.Name, rows: table.Capture().Batch(),
-		Version: keyed.Version{Key: version.Key, Checkpoint: true}}, true
+		Key: version.Key, Checkpoint: true}, true
 }

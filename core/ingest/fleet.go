@@ -127,7 +127,7 @@ func (x *session) syncFleetState() {
 			continue
 		}
 		if last := x.offered[part]; b.Err == nil && (last == nil || last.Version != b.Version) {
-			x.offered[part] = &wire.Chunk{Fetch: wire.Fetch{Part: wire.Part(part), Version: b.Version}, Size: len(b.Body)}
+			x.offered[part] = &wire.Chunk{Part: wire.Part(part), Version: b.Version, Size: len(b.Body)}
 			x.push(x.offered[part])
 		}
 	}

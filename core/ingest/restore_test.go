@@ -29,7 +29,7 @@ func TestARestoredCoreOffersNoRollback(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		x, report := join(t, s, "bus", wire.AgentFeatures(0)), &wire.Report{Condition: wire.Condition{Managed: true}}
+		x, report := join(t, s, "bus", wire.AgentFeatures(0)), &wire.Report{Managed: true}
 		report.Rollouts[wire.PartConfig].Effective = "newer"
 		x.handleReport(report)
 		if x.offered[wire.PartConfig] != nil || x.offered[wire.PartRules] == nil {

@@ -24,7 +24,7 @@ func TestAnEndedEpisodeNamesItsExtreme(t *testing.T) {
 	} {
 		n := &change{was: alert.Inactive}
 		for _, x := range c.episodes {
-			incident := &alert.Incident{Extremes: alert.Extremes{Min: x[0], Max: x[1], Known: true}}
+			incident := &alert.Incident{Min: x[0], Max: x[1], Known: true}
 			n.add(alert.Transition{Seq: 1, From: alert.Inactive, To: alert.Firing, Incident: incident})
 			n.add(alert.Transition{Seq: 2, From: alert.Firing, To: alert.Resolved, Incident: incident,
 				Value: c.cleared, Limit: c.limit})
@@ -48,7 +48,7 @@ func TestAPayloadNamesTheExtremes(t *testing.T) {
 		`{"low":7.25,"high":"19"}`: {Extremes: alert.Extremes{Known: true, Min: 7.25, Max: 19.1}},
 		`{"low":"","high":""}`:     nil,
 	} {
-		c := &change{Transition: alert.Transition{To: alert.Resolved, Value: "61.5", Incident: incident}}
+		c := &change{To: alert.Resolved, Value: "61.5", Incident: incident}
 		if got := new(Notifier).body(&receiver{payload: p, zone: time.UTC}, c); string(got) != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

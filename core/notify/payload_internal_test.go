@@ -41,8 +41,8 @@ func TestOnlyTheLabelsThatARuleSpellsOutAreJSON(t *testing.T) {
 		r := &receiver{payload: p, zone: time.UTC}
 		state := &declaredRules{rules: []alert.Rule{{Group: "g", Name: "A", Labels: []alert.Label{{Name: "x", Value: c.source}}}}}
 		n := New(Options{State: state})
-		firing := &change{Transition: alert.Transition{Group: "g", Rule: "A", To: alert.Firing,
-			Labels: []alert.Label{{Name: "id", Value: `C:\new`}, {Name: "x", Value: c.value}}}}
+		firing := &change{Group: "g", Rule: "A", To: alert.Firing,
+			Labels: []alert.Label{{Name: "id", Value: `C:\new`}, {Name: "x", Value: c.value}}}
 
 		if got := string(n.body(r, firing)); got != c.want {
 			t.Errorf("%s with the label %s gives %s, want %s", c.template, c.source, got, c.want)

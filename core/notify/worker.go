@@ -424,11 +424,9 @@ func (w *worker) queueState(a alert.Active, now time.Time) {
 		was:         a.State,
 		since:       a.Since,
 		lastReading: a.Last,
-		Transition: alert.Transition{
-			ID: a.ID, Group: a.Group, Rule: a.Rule, From: a.State, To: a.State,
-			Episode: a.Episode, At: a.Since, Seq: a.Seq, Value: a.Value, Limit: a.Limit,
-			Labels: a.Labels, Annotations: a.Annotations, Reason: a.Reason,
-		},
+		ID:          a.ID, Group: a.Group, Rule: a.Rule, From: a.State, To: a.State,
+		Episode: a.Episode, At: a.Since, Seq: a.Seq, Value: a.Value, Limit: a.Limit,
+		Labels: a.Labels, Annotations: a.Annotations, Reason: a.Reason,
 	}
 	n := w.changes[a.ID]
 	if a.State.On() {

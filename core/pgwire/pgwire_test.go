@@ -60,8 +60,7 @@ func answer(t testing.TB, c *pgx.Conn, query string) []string {
 }
 
 func stateOf(err error) string {
-	var e *pgconn.PgError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
 	}
 	return err.Error()

@@ -128,7 +128,7 @@ func (polledSink) JobsWait() bool                                    { return tr
 func (s polledSink) Markers(context.Context) ([]sinks.Marker, error) { return nil, s.err }
 
 func TestALongWriteToAPolledDatabaseIsNoOutage(t *testing.T) {
-	database := reorderableSink{pacedSink: pacedSink{resendable: true}}
+	database := reorderableSink{resendable: true}
 	for name, c := range map[string]struct {
 		sink        sinks.Sink
 		outboxBytes int64
@@ -173,7 +173,7 @@ func TestAJobThatOverflowsTheOutboxOfADeadPolledDatabaseIsNoFault(t *testing.T) 
 	ob.Define([]sinks.Table{{Name: "t", Schema: schema, Time: "time"}})
 	rows := column.NewBatch(schema, 1)
 	rows.AppendRow(column.I64(1))
-	database := polledSink{reorderableSink{pacedSink: pacedSink{resendable: true}}, nil, errors.New("down")}
+	database := polledSink{reorderableSink{resendable: true}, nil, errors.New("down")}
 	p, now := pacer{sinks: sinkset.Resolve(database), tables: []string{"t"}}, time.Now()
 	apply := func(step fsm.GapStep) error { return step.Apply(ob, 0) }
 	for index := uint64(1); index <= 200; index++ {

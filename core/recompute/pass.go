@@ -59,7 +59,7 @@ func passes(actions []Action, cause job.Cause) (list []*pass) {
 		if i < 0 {
 			i = len(list)
 			list = append(list, &pass{columnar: a.Columnar, grafts: !a.Graft.Empty(), graftFrom: a.GraftFrom,
-				Pass: job.Pass{RowsOnly: !a.Kind.computesState(), Read: a.Read, Sorted: a.Sorted, Groups: a.Groups}})
+				RowsOnly: !a.Kind.computesState(), Read: a.Read, Sorted: a.Sorted, Groups: a.Groups})
 		}
 		list[i].FromStored = a.FromStored
 		list[i].add(&a)

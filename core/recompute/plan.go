@@ -267,8 +267,8 @@ func (t table) local() bool { return t.Bounded && !t.Sessions }
 
 // add appends an action for a table. The returned pointer is valid until the next action is added.
 func (p *planner) add(t table, kind Kind, rows engine.Backfill) *Action {
-	a := Action{Kind: kind, Sorted: t.Sorted, Columnar: t.Columnar}
-	a.Table = job.Table{Backfill: rows, Evicted: !kind.computesState(), Graft: engine.Never()}
+	a := Action{Kind: kind, Sorted: t.Sorted, Columnar: t.Columnar,
+		Table: job.Table{Backfill: rows, Evicted: !kind.computesState(), Graft: engine.Never()}}
 	a.Existed = p.catalog.Was.Find(t.name) != nil
 	if p.countsLateReadings(t) || p.hasLegacyImport(t) {
 		a.Sorted = engine.Period{}

@@ -91,7 +91,7 @@ func TestPlan(t *testing.T) {
 		{job.Backfill, "hourly", 240, 500, "replace state 500.."},
 	} {
 		period := engine.Period{From: epoch + c.at*hour, To: epoch + (c.at+1)*hour}
-		r := Request{Request: job.Request{Cause: c.cause, Tables: []string{c.table}, Range: period}}
+		r := Request{Cause: c.cause, Tables: []string{c.table}, Range: period}
 		if c.cause == job.Forget {
 			r.Range, r.Touched = engine.Period{}, &Scope{Times: period,
 				values: map[string]map[string]bool{"site": {"north": true}}}
@@ -111,7 +111,7 @@ func TestPlan(t *testing.T) {
 // Before an edit the table may have had hourly rows. Those of the day that history covers in part must stay.
 func TestPlanReplacesNoRowWithinAPartlyCoveredWindow(t *testing.T) {
 	history := func(int64) engine.Horizon { return horizonFrom(epoch + 490*hour) }
-	r := Request{Request: job.Request{Cause: job.Refresh, Tables: []string{"daily"}}}
+	r := Request{Cause: job.Refresh, Tables: []string{"daily"}}
 	actions := Plan(r, atHour1000(t), Coverage{Level: engine.Level, Now: epoch + 1000*hour, Horizon: history})
 	if len(actions) != 1 || actions[0].From != epoch+504*hour {
 		t.Errorf("want the rows from the next midnight on: %+v", actions)
@@ -120,7 +120,7 @@ func TestPlanReplacesNoRowWithinAPartlyCoveredWindow(t *testing.T) {
 
 func TestPlanSortsAllReadingsAfterAnImportOfLevel3(t *testing.T) {
 	for arrived, want := range map[int64]bool{0: true, epoch: false} {
-		r := Request{Request: job.Request{Cause: job.Backfill, Tables: []string{"total"}}}
+		r := Request{Cause: job.Backfill, Tables: []string{"total"}}
 		actions := Plan(r, atHour1000(t), Coverage{Level: engine.Level, Now: epoch + 1000*hour, Horizon: horizonFrom,
 			Imports: job.Imports{{Stream: "m", Arrived: arrived, Times: engine.Never()}}})
 		if got := actions[0].Sorted == (engine.Period{}); got != want {

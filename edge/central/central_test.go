@@ -103,7 +103,7 @@ func TestDownloadResumes(t *testing.T) {
 	must(0, w.Close())
 	var d Download
 	for range 11 { // connections that each last for one chunk
-		d.Take(&wire.Chunk{Fetch: wire.Fetch{Version: "v"}, Size: compressed.Len()})
+		d.Take(&wire.Chunk{Version: "v", Size: compressed.Len()})
 		f := d.Next()
 		rest := compressed.Bytes()[f.Offset:]
 		chunk := &wire.Chunk{Fetch: *f, Size: compressed.Len(), Data: rest[:min(len(rest), wire.ChunkBytes)]}

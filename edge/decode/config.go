@@ -449,7 +449,7 @@ func (m *mapping) prepareTime() error {
 	if t.Plus != "" {
 		// A key may contain spaces, so only a space before $ or @ separates two paths.
 		onePerLine := strings.NewReplacer(" $", "\n$", " @", "\n@").Replace(strings.TrimPrefix(t.Plus, "-"))
-		for _, text := range strings.Split(onePerLine, "\n") {
+		for text := range strings.SplitSeq(onePerLine, "\n") {
 			p, err := m.path(text)
 			if err != nil {
 				return err

@@ -427,7 +427,7 @@ func TestHelsinkiGarbage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, topic := range strings.Fields(string(raw)) {
+	for topic := range strings.FieldsSeq(string(raw)) {
 		if ok, bad := decode(d, strings.Trim(topic, `"`), `{"VP":{"tst":"2020-01-01T00:00:00Z"}}`); ok+bad != 1 {
 			t.Errorf("%s: %d readings, %d rejected", topic, ok, bad)
 		}

@@ -124,8 +124,8 @@ func TestTheExamplesOfTheManual(t *testing.T) {
 		e.check(t, file, e.decoder(t))
 	}
 	for _, keys := range []reflect.Type{reflect.TypeFor[Mapping](), reflect.TypeFor[Time](), reflect.TypeFor[Column]()} {
-		for i := range keys.NumField() {
-			key := regexp.MustCompile(`(?m)(^|[{ ])` + keys.Field(i).Tag.Get("yaml") + `:`)
+		for field := range keys.Fields() {
+			key := regexp.MustCompile(`(?m)(^|[{ ])` + field.Tag.Get("yaml") + `:`)
 			if !slices.ContainsFunc(list, func(e example) bool { return key.MatchString(e.mappings) }) {
 				t.Errorf("no example has the key %s", key)
 			}

@@ -36,13 +36,11 @@ type Value struct {
 // for programs that generate mappings. names says that the first line of CSV is a header.
 func Look(format, separator, encoding string, names bool, payload []byte) (docs []Value, err error) {
 	m := &mapping{
-		Mapping: Mapping{
-			Format:    format,
-			Separator: cmp.Or(separator, separators[format]),
-			Encoding:  encoding,
-			MaxBytes:  maxMaxBytes,
-			Stream:    "look",
-		},
+		Format:     format,
+		Separator:  cmp.Or(separator, separators[format]),
+		Encoding:   encoding,
+		MaxBytes:   maxMaxBytes,
+		Stream:     "look",
 		hasHeader:  names,
 		arrayIsRow: true,
 		schema:     &column.Schema{Name: "look", Fields: []column.Field{{Name: "time", Type: column.Of(column.TimestampNS)}}},
@@ -110,7 +108,7 @@ type Clock struct{ m mapping }
 
 // NewClock prepares the zone and the format of a Time.
 func NewClock(t Time) (*Clock, error) {
-	c := &Clock{mapping{Mapping: Mapping{Format: "json", Time: t}}}
+	c := &Clock{mapping{Format: "json", Time: t}}
 	return c, c.m.prepareTime()
 }
 

@@ -59,8 +59,8 @@ func TestWatchNeedsLastingEvidence(t *testing.T) {
 		renamedMessage: "field_vanished celsius",
 		`{"data": {"temp": 4}, "door": {"open": 0}}`: "field_vanished celsius",
 		`{"temp": {"c": 4}, "door": {"open": 0}}`:    "values_refused celsius",
-		`{"temp": "hot"}`:                            "readings_refused celsius",
-		`{"temp": -19, "door`:                        "readings_refused celsius, readings_refused open",
+		`{"temp": "hot"}`:     "readings_refused celsius",
+		`{"temp": -19, "door`: "readings_refused celsius, readings_refused open",
 
 		`{"door": {"open": 0}, "rssi": -60}`:              "",
 		`{"temp": -19, "battery": 90}`:                    "",

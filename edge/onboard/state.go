@@ -72,7 +72,7 @@ func newState(agent string) *state { return &state{agent: agent, engine: engine.
 
 // pause returns a step in which no time passes. Applying it emits the transitions that a change of the rules has
 // caused.
-func (s *state) pause() *step { return &step{Input: Input{Clock: s.clock * 1000}} }
+func (s *state) pause() *step { return &step{Clock: s.clock * 1000} }
 
 func (s *state) install(program []byte) error {
 	s.streams = nil

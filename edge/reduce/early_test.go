@@ -127,7 +127,7 @@ func TestDevicesOfOnePollCycleWaitForEachOther(t *testing.T) {
 	sql := canSQL + windows("t", "10 seconds", ", max(v) AS top")
 	g := newLateRig(t, 1, reducesql.LateDrop, sql)
 	for register := range int64(4) {
-		for _, device := range strings.Split("abcdefgh", "") {
+		for device := range strings.SplitSeq("abcdefgh", "") {
 			g.send(reading{midnight, device, register})
 			g.wait(2)
 		}

@@ -179,7 +179,7 @@ func (g *rig) write(samples []reading, positions spool.Positions) {
 	g.must(err)
 	e.Frames, e.Samples, e.Tentative = [][]byte{encoded}, len(samples), g.mixed
 	if !g.clock.Learnt() {
-		origins := []timeline.Origin{{Arrival: timeline.Arrival{At: e.Clock}, Source: timeline.ReceiveTime}}
+		origins := []timeline.Origin{{At: e.Clock, Source: timeline.ReceiveTime}}
 		e.Note = (&timeline.Note{Basis: g.clock.Basis(), Origins: slices.Repeat(origins, len(samples))}).Encode()
 	}
 	if !g.mixed {

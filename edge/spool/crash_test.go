@@ -118,7 +118,7 @@ func (m *agentModel) send() {
 		m.applied++
 		m.core[b.Seq] = b.Hash
 		m.known[b.Hash] = true
-		for _, x := range strings.Fields(string(body)) {
+		for x := range strings.FieldsSeq(string(body)) {
 			m.counted[x]++
 		}
 	}
@@ -170,7 +170,7 @@ func (m *agentModel) crash() {
 		if h, applied := m.core[b.Seq]; applied && h != b.Hash {
 			m.t.Fatalf("batch %d has other bytes than the one that was sent", b.Seq)
 		}
-		for _, x := range strings.Fields(string(body)) {
+		for x := range strings.FieldsSeq(string(body)) {
 			put(x, fmt.Sprint("batch ", b.Seq))
 		}
 	}

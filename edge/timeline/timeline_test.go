@@ -59,7 +59,7 @@ func (g *gateway) boot(ahead int64, steps, contact bool, offsets map[string]int6
 		g.clock.Observe(g.now-began, g.now+ahead)
 		for _, name := range []string{"none", "gps", "fast", "slow"} {
 			r := record{time: g.now + offsets[name], measured: g.now, boot: len(g.learnt)}
-			r.origin = Origin{Arrival: Arrival{At: g.clock.Time(g.now - began)}, Source: DeviceClock, Device: name}
+			r.origin = Origin{At: g.clock.Time(g.now - began), Source: DeviceClock, Device: name}
 			if name == "none" {
 				r.time, r.origin.Source = r.origin.At, ReceiveTime
 			}
@@ -143,7 +143,7 @@ func TestCorrectionBySource(t *testing.T) {
 		"clock: keep":        {Origin{}, epoch + hour, epoch + hour},
 		"a list with every":  {Origin{Source: ReceiveTime}, at - minute, epoch - minute},
 		"time of day":        {Origin{Source: DeviceClock, Dateless: true}, epoch - day - second, epoch - second},
-		"time of its record": {Origin{Source: ReceiveTime, Arrival: Arrival{Sent: epoch - hour}}, at, epoch - hour},
+		"time of its record": {Origin{Source: ReceiveTime, Sent: epoch - hour}, at, epoch - hour},
 	} {
 		clock, rows := Start(nil, 1, at), batchOf(c.time)
 		c.origin.At = at

@@ -31,7 +31,7 @@ func fn(signature, doc, example string, bind binder) entry {
 	needed, _, _ := strings.Cut(params, "[")
 
 	return entry{
-		Info: Info{Name: name, Signature: signature, Doc: doc, Example: example},
+		Name: name, Signature: signature, Doc: doc, Example: example,
 		bind: bind,
 		min:  1 + strings.Count(needed, ","),
 		max:  1 + strings.Count(params, ",")}
@@ -97,7 +97,7 @@ var functions = sync.OnceValue(func() map[string]entry { // A map literal would 
 	out := map[string]entry{}
 	for _, e := range table() {
 		out[e.Name] = e
-		for _, name := range strings.Fields(e.aliases) {
+		for name := range strings.FieldsSeq(e.aliases) {
 			same := e
 			same.orderInsensitive = false // Released feature levels plan jobs with mean, unlike avg, in row order.
 			same.Name = name

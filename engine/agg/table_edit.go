@@ -97,7 +97,7 @@ func (t *GroupTable) Reset() {
 		if in != nil {
 			clear(in.slots)
 			t.interns[i] = &interner{
-				index: index{slots: in.slots},
+				slots: in.slots,
 				store: blobs{refs: in.store.refs[:0], buf: in.store.buf[:0]}}
 		}
 	}

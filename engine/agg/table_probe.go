@@ -30,7 +30,7 @@ func (t *GroupTable) probe(nulls bool, out []int32, add bool) {
 			}
 
 			h := uint64(hashSeed)
-			for c := 0; c < k; c++ {
+			for c := range k {
 				h = mix(h, t.scratch[c][i])
 			}
 			if t.masks[i] != 0 {
@@ -198,7 +198,7 @@ func (t *GroupTable) insert(h uint64, row int) int32 {
 	}
 	t.live++
 
-	for c := 0; c < k; c++ {
+	for c := range k {
 		t.words[g*k+c] = t.scratch[c][row]
 		null := t.masks[row]&(1<<(c&63)) != 0
 		t.setNull(g*k+c, null)

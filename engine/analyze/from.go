@@ -2,6 +2,7 @@ package analyze
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"signalbox/engine/column"
@@ -67,8 +68,8 @@ func (a *analyzer) decorate(r *rel, sc scope, w *sql.Watermark, d *sql.Dedup, al
 
 // table plans a name in FROM. A common table expression hides a relation of the catalog with the same name.
 func (a *analyzer) table(t *sql.Table, sc scope) *rel {
-	for i := len(sc.ctes) - 1; i >= 0; i-- {
-		if c := sc.ctes[i]; strings.EqualFold(c.name, t.Name) && !(c.self != nil && t.Stream) {
+	for _, c := range slices.Backward(sc.ctes) {
+		if strings.EqualFold(c.name, t.Name) && !(c.self != nil && t.Stream) {
 			return a.decorate(a.cte(c, t), sc, t.Watermark, t.Dedup, t.Alias)
 		}
 	}

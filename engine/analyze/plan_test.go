@@ -163,9 +163,8 @@ func TestStreamingRefusals(t *testing.T) {
 		{"SELECT window.start, max(c) FROM (SELECT route, window AS w, count(*) c " + busMark + "GROUP BY route, window(time, '1 minute')) GROUP BY window(w, '5 minutes')", plan.Append, ""},
 	} {
 		_, err := analyzed(t, c.text, analyze.Options{Mode: c.mode})
-		var e *expr.Error
 		got := ""
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[*expr.Error](err); ok {
 			got = e.Condition
 		} else if err != nil {
 			got = err.Error()
@@ -271,7 +270,7 @@ func planOnly(s string) string {
 
 func normal(s string) string {
 	var out []string
-	for _, l := range strings.Split(s, "\n") {
+	for l := range strings.SplitSeq(s, "\n") {
 		if l = strings.TrimSpace(l); l != "" && !strings.HasPrefix(l, "id ") {
 			out = append(out, l)
 		}

@@ -113,7 +113,7 @@ func (s *State) declareStream(st *sql.CreateStream) (*Relation, error) {
 
 // readKey reads the columns that tell one device from another: OPTIONS (key 'site, meter').
 func readKey(o sql.Option, s *column.Schema) (key []string, err error) {
-	for _, name := range strings.Split(o.Value, ",") {
+	for name := range strings.SplitSeq(o.Value, ",") {
 		i := Ordinal(s, strings.TrimSpace(name))
 		switch {
 		case i < 0:

@@ -108,7 +108,7 @@ func parseWKT(s string) (geoRings, bool) {
 // parseRing parses a list of at least four points, of which the last equals the first.
 func parseRing(s string) ([]geoPoint, bool) {
 	var ring []geoPoint
-	for _, pair := range strings.Split(s, ",") {
+	for pair := range strings.SplitSeq(s, ",") {
 		f := strings.Fields(pair)
 		if len(f) != 2 {
 			return nil, false

@@ -337,8 +337,8 @@ func (n *jsonNode) member(key string) *jsonNode {
 
 // lastMember returns the last member with the given name, or nil. That is the one that from_json uses.
 func (n *jsonNode) lastMember(key string) *jsonNode {
-	for i := len(n.keys) - 1; i >= 0; i-- {
-		if n.keys[i] == key {
+	for i, v := range slices.Backward(n.keys) {
+		if v == key {
 			return n.vals[i]
 		}
 	}

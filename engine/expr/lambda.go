@@ -20,9 +20,9 @@ func (e *lambdaVar) Type() column.Type { return e.t }
 func (e *lambdaVar) Children() []Expr  { return nil }
 func (e *lambdaVar) String() string    { return e.name }
 func (e *lambdaVar) Eval(ctx *Context, _ *column.Batch, _ []int32) *column.Column {
-	for i := len(ctx.vars) - 1; i >= 0; i-- {
-		if ctx.vars[i].v == e {
-			return ctx.vars[i].col
+	for _, v := range slices.Backward(ctx.vars) {
+		if v.v == e {
+			return v.col
 		}
 	}
 	panic("expr: lambda variable " + e.name + " evaluated outside its lambda")

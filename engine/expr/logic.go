@@ -1,5 +1,7 @@
 package expr
 
+import "slices"
+
 import "signalbox/engine/column"
 
 // junction is AND or OR in three-valued logic. A right side that can fail is computed only for the rows that the left
@@ -268,12 +270,7 @@ func (e *inInts) Eval(ctx *Context, b *column.Batch, sel []int32) *column.Column
 			_, ok := e.set[v]
 			return ok
 		}
-		for _, k := range short[:n] {
-			if v == k {
-				return true
-			}
-		}
-		return false
+		return slices.Contains(short[:n], v)
 	}
 
 	forEachNonNull(out, sel, func(i int) {

@@ -138,7 +138,7 @@ func functions() map[string]*function {
 		for _, table := range tables() {
 			for i := range table {
 				f := &table[i]
-				for _, n := range strings.Fields(f.name) {
+				for n := range strings.FieldsSeq(f.name) {
 					if registry.byName[n] != nil {
 						panic("expr: function " + n + " is listed twice")
 					}

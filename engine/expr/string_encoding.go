@@ -89,7 +89,7 @@ func evalParseURL(a []column.Datum) (column.Datum, *Error) {
 		if a[1].S != "QUERY" {
 			return column.NullDatum, nil
 		}
-		for _, kv := range strings.Split(u.RawQuery, "&") {
+		for kv := range strings.SplitSeq(u.RawQuery, "&") {
 			if k, v, ok := strings.Cut(kv, "="); ok && k == a[2].S {
 				return column.Str(v), nil
 			}

@@ -137,7 +137,7 @@ func evalSubstringIndex(a []column.Datum) (column.Datum, *Error) {
 	// A positive n keeps what is left of the n-th delimiter.
 	if n > 0 {
 		at := -1
-		for i := int64(0); i < n; i++ {
+		for range n {
 			k := strings.Index(s[at+1:], d)
 			if k < 0 {
 				return a[0], nil

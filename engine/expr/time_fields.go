@@ -181,7 +181,7 @@ var fieldNames = fieldAliases("YEAR Y YEARS YR YRS;YEAROFWEEK;QUARTER QTR;MONTH 
 // fieldAliases reads groups of names that are separated by semicolons, and maps each name to the first of its group.
 func fieldAliases(text string) map[string]string {
 	out := map[string]string{}
-	for _, group := range strings.Split(text, ";") {
+	for group := range strings.SplitSeq(text, ";") {
 		names := strings.Fields(group)
 		for _, n := range names {
 			out[n] = names[0]

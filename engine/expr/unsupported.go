@@ -85,7 +85,7 @@ var refusals = []struct{ condition, names, hint string }{
 func refusedFunctions() []function {
 	var out []function
 	for _, r := range refusals {
-		for _, n := range strings.Fields(r.names) {
+		for n := range strings.FieldsSeq(r.names) {
 			out = append(out, operator(n, "any*", func(name string, _ []Expr) (Expr, error) {
 				return nil, analysisErr(r.condition, "0A000", "%s is not available: %s", name, r.hint)
 			}))

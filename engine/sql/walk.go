@@ -49,8 +49,8 @@ func appendChildren(v reflect.Value, out *[]Node) {
 		if v.Type() == columnType {
 			return
 		}
-		for i := range v.NumField() {
-			appendChildren(v.Field(i), out)
+		for _, field := range v.Fields() {
+			appendChildren(field, out)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func crs(name string) string {
 // readGeo returns the rows and notes of a file, or the error. The columns are strings.
 func readGeo(file, columns string, o Options) string {
 	schema := &column.Schema{Name: "zone", Time: -1}
-	for _, name := range strings.Fields(columns) {
+	for name := range strings.FieldsSeq(columns) {
 		schema.Fields = append(schema.Fields, column.Field{Name: name, Type: column.Of(column.String)})
 	}
 	t, err := Read(Text(file), schema, o)

@@ -11,7 +11,7 @@ func TestAgesFindTheOld(t *testing.T) {
 	a := newAges(7 * 64)
 	a.grow(40, 1)
 	last := map[int32]int64{}
-	for now := int64(0); now < 3000; now++ {
+	for now := range int64(3000) {
 		g := int32(r.Intn(40))
 		at := now - r.Int63n(30)
 		a.saw(g, at)

@@ -129,8 +129,8 @@ func (o *overOp) copyPartition(g int32, src *overOp, from int32) {
 
 	// The snapshot format serves as a deep copy.
 	saved := new(codec.Writer)
-	src.partFields(&fields{Fields: codec.Fields{W: saved}}, int(from))
-	o.partFields(&fields{Fields: codec.Fields{R: codec.NewReader(saved.Take(), "grafted partition")}}, int(g))
+	src.partFields(&fields{W: saved}, int(from))
+	o.partFields(&fields{R: codec.NewReader(saved.Take(), "grafted partition")}, int(g))
 	if err := copyAccs(o.accs, int(g), src.accs, int(from), 1); err != nil {
 		panic("stream: graft: " + err.Error()) // the partition is empty, so nothing can overflow
 	}

@@ -26,7 +26,7 @@ func storeOf(l paneLayout) *paneStore {
 func TestPanesAgainstMaps(t *testing.T) {
 	for seed := range int64(20) {
 		r := rand.New(rand.NewSource(seed))
-		s := storeOf(paneLayout{Spec: window.Spec{Size: 30, Slide: 10}, assigned: true, shared: true})
+		s := storeOf(paneLayout{Size: 30, Slide: 10, assigned: true, shared: true})
 		truth := map[int64]map[int32]bool{}
 		for step := range 400 {
 			start := int64(step/20*10) + r.Int63n(5)*10
@@ -79,7 +79,7 @@ func TestRowsAreLateWhenNoWindowTakesThem(t *testing.T) {
 		if got := l.closedEnd(95); got != 95 {
 			t.Fatalf("windows are closed up to %d although those up to 95 were given up", got)
 		}
-		for at := int64(0); at < 150; at++ {
+		for at := range int64(150) {
 			taken := slices.ContainsFunc(spec.Windows(nil, at), func(w window.Span) bool { return w.End > 93 })
 			if late := at < l.firstOnTime(93); late == taken {
 				t.Errorf("%+v: time %d is late: %t, but a window takes it: %t", spec, at, late, taken)

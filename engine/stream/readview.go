@@ -37,7 +37,7 @@ func (p *Pipeline) ReadView(lock sync.Locker) *ReadView {
 // newReadView captures what the functions in list save.
 func newReadView(lock sync.Locker, list ...func(f *fields)) *ReadView {
 	c := &ReadView{lock: lock}
-	f := &fields{Fields: codec.Fields{W: new(codec.Writer)}, view: c}
+	f := &fields{W: new(codec.Writer), view: c}
 	for _, pass := range list {
 		pass(f)
 	}

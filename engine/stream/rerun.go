@@ -69,7 +69,7 @@ func newRerunner(p *Pipeline) *rerunner {
 		return nil
 	}
 
-	o := &rerunner{p: p, workBudget: workBudget{credit: maxRecompute}, out: newRowsByID(p.Schema(), nil)}
+	o := &rerunner{p: p, credit: maxRecompute, out: newRowsByID(p.Schema(), nil)}
 	for _, sc := range p.scans {
 		o.in = append(o.in, newRowsByID(sc.node.Out, sc.node.Columns))
 	}

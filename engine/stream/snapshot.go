@@ -134,7 +134,7 @@ func (p *Pipeline) storedNames() string {
 
 // Load reads the state of a pipeline with the same stateful operators.
 func (p *Pipeline) Load(d *codec.Reader) {
-	f := &fields{Fields: codec.Fields{R: d}}
+	f := &fields{R: d}
 	p.saveOrLoad(f)
 	p.rerun.saveOrLoad(f)
 }
@@ -156,7 +156,7 @@ func (p *Pipeline) restoreOperators(state []byte) {
 	err := p.build()
 	if err == nil {
 		d := codec.NewReader(state, "rows that count anew")
-		p.saveOrLoad(&fields{Fields: codec.Fields{R: d}})
+		p.saveOrLoad(&fields{R: d})
 		err = d.End()
 	}
 	// The same operators have written the state, so an error is a bug.

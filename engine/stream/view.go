@@ -91,7 +91,7 @@ func (l *leaf) push(c *chunk) {
 
 func (b *builder) recompute(n *plan.Recompute, next operator) (flow, error) {
 	// It starts as changed, so that a count shows 0 before the first row arrives.
-	o := &recomputeOp{p: b.p, keys: n.Keys, workBudget: workBudget{credit: maxRecompute}, touched: map[RowID]bool{}, changed: true}
+	o := &recomputeOp{p: b.p, keys: n.Keys, credit: maxRecompute, touched: map[RowID]bool{}, changed: true}
 	if n.Repeats {
 		o.repeats = n.Groups
 	}

@@ -42,8 +42,7 @@ func Errorf(code Code, format string, args ...any) error {
 
 // Of returns the code of the outermost error in the chain of err that has one, or else Internal.
 func Of(err error) Code {
-	var c Coder
-	if errors.As(err, &c) {
+	if c, ok := errors.AsType[Coder](err); ok {
 		return c.ErrorCode()
 	}
 	return Internal

@@ -40,7 +40,7 @@ func restartWith(t *testing.T, b *devservices.Broker, file, text string) {
 
 // messages reads TOPIC=SIZE.
 func messages(text string) (list []Message) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		m, size := Message{Owner: "fans"}, 0
 		_, _ = fmt.Sscanf(strings.Replace(word, "=", " ", 1), "%s %d", &m.Topic, &size) // the tests are well formed
 		m.Payload = make([]byte, size)

@@ -96,8 +96,8 @@ func TestInterruptedForgetIsFinishedByAnotherNode(t *testing.T) {
 // The entry that commits the recomputed table deletes the group, and an endpoint takes only the retractions of a forget.
 func TestForgetRetractsAnEmptiedGroupFromAnEndpoint(t *testing.T) {
 	s := newSite(t, 1, "")
-	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: "CREATE STREAMING TABLE ever " +
-		"OPTIONS (endpoint 'erp') AS SELECT route, count(*) AS n FROM STREAM bus GROUP BY route"}}}}))
+	s.add(fsm.ChangeItem(fsm.Change{SQL: []ddl.File{{Text: "CREATE STREAMING TABLE ever " +
+		"OPTIONS (endpoint 'erp') AS SELECT route, count(*) AS n FROM STREAM bus GROUP BY route"}}}))
 	s.advance(40)
 	s.reading("b3", 30, 1)
 
@@ -114,8 +114,8 @@ func TestForgetRetractsAnEmptiedGroupFromAnEndpoint(t *testing.T) {
 // Without results.db, the commit also deletes the rows that have only left memory, and the job writes them again.
 func TestForgetWithoutResultsDBRetractsNoRemainingGroup(t *testing.T) {
 	s := newSite(t, 1, "")
-	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: "CREATE STREAMING TABLE ever " +
-		"OPTIONS (endpoint 'erp') AS SELECT passengers, count(*) AS n FROM STREAM bus GROUP BY passengers"}}}}))
+	s.add(fsm.ChangeItem(fsm.Change{SQL: []ddl.File{{Text: "CREATE STREAMING TABLE ever " +
+		"OPTIONS (endpoint 'erp') AS SELECT passengers, count(*) AS n FROM STREAM bus GROUP BY passengers"}}}))
 	s.advance(40)
 	for passengers := range int64(100) {
 		s.reading("b1", 30, passengers)
@@ -155,7 +155,7 @@ func TestForgetCountsAndDeletesAlerts(t *testing.T) {
 	s := newSite(t, 3, tableOf("SELECT time, bus FROM STREAM bus %s", ""))
 	const rules = `groups: [{name: g, rules: [{alert: Full, from: bus, expr: passengers > 30, by: [bus]},
   {alert: Silent, from: bus, absent_for: 1s, by: [bus]}]}]`
-	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}}))
+	s.add(fsm.ChangeItem(fsm.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}))
 	readings, entries := len(s.run(100).rows("x WHERE bus = 'b3'")), len(s.log)
 	planned, err := s.Forget(t.Context(), catalog.ForgetRequest{Stream: "bus", Key: b3, DryRun: true})
 	if err != nil || planned.Readings != readings || planned.Rows["x"] != readings || planned.Alerts != 2 {

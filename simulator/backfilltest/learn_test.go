@@ -207,7 +207,7 @@ func (w *timeline) begin() {
 }
 
 func sqlChange(text string) fsm.Item {
-	return fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: text}}}})
+	return fsm.ChangeItem(fsm.Change{SQL: []ddl.File{{Text: text}}})
 }
 
 // seats gives the static table other rows.
@@ -330,7 +330,7 @@ func TestPreviewBesideTheOldTables(t *testing.T) {
 	w.begin()
 	w.add(sqlChange(questions))
 	rule := "groups: [{name: g, rules: [{alert: Full, from: bus, expr: passengers > %d, by: [bus]}]}]"
-	w.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: fmt.Sprintf(rule, 58)}}}}))
+	w.add(fsm.ChangeItem(fsm.Change{Rules: []ddl.File{{Name: "r.yaml", Text: fmt.Sprintf(rule, 58)}}}))
 	for range 150 {
 		w.readings()
 	}
@@ -366,7 +366,7 @@ func TestPreviewOfSilence(t *testing.T) {
 	w := &timeline{t: t, rng: rand.New(rand.NewPCG(5, 3)), clock: time.Now().Add(-3 * time.Hour).UnixMicro(), nodes: []*replica{newReplica(t, true)}, seqs: map[string]uint64{}}
 	w.begin()
 	rule := "groups: [{name: g, rules: [{alert: Silent, from: bus, absent_for: %s, by: [bus]}]}]"
-	w.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: fmt.Sprintf(rule, "2m")}}}}))
+	w.add(fsm.ChangeItem(fsm.Change{Rules: []ddl.File{{Name: "r.yaml", Text: fmt.Sprintf(rule, "2m")}}}))
 	for _, w.without = range []string{"", "b3", ""} {
 		for range 250 {
 			w.readings()

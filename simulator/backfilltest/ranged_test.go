@@ -329,8 +329,8 @@ func TestPreviewSeesImportedReadings(t *testing.T) {
 func TestForgetParsesItsKeyAndNamesWhatStays(t *testing.T) {
 	s := newSite(t, 1, tableOf(perBus, "")).run(60)
 	s.must(s.deliver(t.Context(), 0))
-	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: "DROP STREAMING TABLE x;" +
-		strings.Replace(base, "passengers BIGINT", "passengers DOUBLE", 1)}}}}))
+	s.add(fsm.ChangeItem(fsm.Change{SQL: []ddl.File{{Text: "DROP STREAMING TABLE x;" +
+		strings.Replace(base, "passengers BIGINT", "passengers DOUBLE", 1)}}}))
 	readings := len(s.rows("bus WHERE passengers = 7"))
 	done, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"passengers": "07"}))
 	if err != nil || readings == 0 || done.Readings != readings ||

@@ -241,8 +241,8 @@ func TestARepairKeepsEditsRetirementsAndAlerts(t *testing.T) {
 CREATE STREAMING TABLE latest OPTIONS (state_ttl '1 day') AS
   SELECT bus, max(t) AS t, sum(p) AS p FROM STREAM y GROUP BY bus`),
 		newFleet(t, "")
-	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml",
-		Text: `groups: [{name: g, rules: [{alert: A, from: y, expr: "p = 5000", by: [bus]}]}]`}}}}))
+	s.add(fsm.ChangeItem(fsm.Change{Rules: []ddl.File{{Name: "r.yaml",
+		Text: `groups: [{name: g, rules: [{alert: A, from: y, expr: "p = 5000", by: [bus]}]}]`}}}))
 	s.send("depot0", trip("gone", "r", 0, 1))
 	s.drive(30).away = "b1"
 	s.drive(40).edit(bill("* 40"), "now")

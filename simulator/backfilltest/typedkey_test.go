@@ -27,7 +27,7 @@ func TestForgetFindsAKeyFromBeforeATypeChange(t *testing.T) {
 				fmt.Sprintf("CREATE STREAMING TABLE x AS SELECT %s AS time, passengers FROM STREAM bus", time)
 		}
 		s := newSite(t, 1, declared(c.was, "time"))
-		s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}}))
+		s.add(fsm.ChangeItem(fsm.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}))
 		s.send("depot0", trip("b9", "r1", 0, 1))
 		s.run(20).edit(declared(c.is, "string(time)"), "") // another time type sets the table aside
 		done, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"passengers": c.key}))

@@ -99,9 +99,7 @@ func (p *Publisher) Publish(ctx context.Context, bus int, topic string, payload 
 	}
 
 	token := p.clients[i].Publish(topic, 1, false, payload)
-	p.wg.Add(1)
-	go func() {
-		defer p.wg.Done()
+	p.wg.Go(func() {
 		<-token.Done()
 		<-p.slots[i]
 		if token.Error() != nil {
@@ -109,7 +107,7 @@ func (p *Publisher) Publish(ctx context.Context, bus int, topic string, payload 
 			return
 		}
 		p.acked.Add(1)
-	}()
+	})
 	return nil
 }
 

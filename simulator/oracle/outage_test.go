@@ -121,7 +121,7 @@ func TestSinksConvergeAfterOutages(t *testing.T) {
 		read = upTo
 	}
 	entry(fsm.LeaderReadyItem(fsm.LeaderReady{Term: 1, Node: "n", Sinks: []string{"x"}}))
-	entry(fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: outageSQL}}}}))
+	entry(fsm.ChangeItem(fsm.Change{SQL: []ddl.File{{Text: outageSQL}}}))
 	var depots []*depot
 	for i := range 4 {
 		depots = append(depots, &depot{name: fmt.Sprint("depot", i)})

@@ -296,7 +296,7 @@ func TestAYear(t *testing.T) {
 			y.open(filepath.Join(t.TempDir(), "results.db"))
 			y.lead()
 			y.entry(fsm.RaiseItem(engine.Level))
-			y.entry(fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: yearSQL}}}}))
+			y.entry(fsm.ChangeItem(fsm.Change{SQL: []ddl.File{{Text: yearSQL}}}))
 			for i := range yearFreezers {
 				y.entry(fsm.GrantItem(&wire.Hello{Protocol: wire.Protocol, Agent: fmt.Sprint("F", i), Install: [16]byte{byte(i)}}))
 			}

@@ -254,8 +254,8 @@ func TestRealCassandra(t *testing.T) {
 	n := 0
 	keyspace := func() string { n++; return fmt.Sprintf("test_%d", n) }
 	options := func(keyspace string) Options {
-		return config.Fill(Options{Hosts: []string{node.Host}, AutoSchema: true, SchemaOptions: SchemaOptions{Keyspace: keyspace,
-			Replication: "{'class': 'SimpleStrategy', 'replication_factor': 1}"}, Consistency: "QUORUM", Timeout: patience})
+		return config.Fill(Options{Hosts: []string{node.Host}, AutoSchema: true, Keyspace: keyspace,
+			Replication: "{'class': 'SimpleStrategy', 'replication_factor': 1}", Consistency: "QUORUM", Timeout: patience})
 	}
 	t.Run("Contract", func(t *testing.T) {
 		sinktest.RunDatabase(t, func(t *testing.T) sinktest.Target {

@@ -301,8 +301,7 @@ func execDDL(ctx context.Context, session *gocql.Session, statement string) erro
 
 // timedOut reports whether err is a timeout of the driver, the network or the server.
 func timedOut(err error) bool {
-	var request gocql.RequestError
-	if errors.As(err, &request) {
+	if request, ok := errors.AsType[gocql.RequestError](err); ok {
 		// All internal failures of the server share one code, so only the message identifies a timeout.
 		code := request.Code()
 		internalTimeout := code == gocql.ErrCodeServer && strings.Contains(request.Message(), "timeout")

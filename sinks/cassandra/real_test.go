@@ -280,7 +280,7 @@ func awayAtStart(t *testing.T, o Options, node *devservices.CassandraNode) {
 func BenchmarkRealCassandra(b *testing.B) {
 	node := devservices.Cassandra(b)
 	s, err := Open(config.Fill(Options{Hosts: []string{node.Host}, AutoSchema: true, Consistency: "QUORUM",
-		SchemaOptions: SchemaOptions{Replication: "{'class': 'SimpleStrategy', 'replication_factor': 1}"}}))
+		Replication: "{'class': 'SimpleStrategy', 'replication_factor': 1}"}))
 	if err != nil {
 		b.Fatal(err)
 	}

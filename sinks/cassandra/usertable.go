@@ -168,7 +168,7 @@ func newUserTable(t *sinks.Table, quoted string, have map[string]existingColumn)
 	}
 
 	target := existingTable{columns: have}
-	u := &userTable{source: *t, layout: layout{name: quoted, partition: target.keyColumns("partition_key")},
+	u := &userTable{source: *t, name: quoted, partition: target.keyColumns("partition_key"),
 		schema: have, readAt: time.Now()}
 	u.withoutTTL = true // The owner decides the TTL, so the sink never calls dropTTL.
 

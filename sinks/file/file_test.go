@@ -266,7 +266,7 @@ func foldAlerts(dir string) (map[string]sinktest.Alert, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, line := range bytes.Split(bytes.TrimSpace(text), []byte("\n")) {
+		for line := range bytes.SplitSeq(bytes.TrimSpace(text), []byte("\n")) {
 			var a struct {
 				ID         string
 				Seq        uint64

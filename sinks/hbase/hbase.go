@@ -88,7 +88,7 @@ func Open(o Options) (*Sink, error) {
 	o.URL = strings.TrimRight(o.URL, "/")
 	client := &http.Client{Timeout: cmp.Or(o.Timeout, 10*time.Second),
 		Transport: &http.Transport{TLSClientConfig: o.TLS, Proxy: http.ProxyFromEnvironment}}
-	return &Sink{Remote: sinks.Remote{Disconnect: client.CloseIdleConnections}, opt: o,
+	return &Sink{Disconnect: client.CloseIdleConnections, opt: o,
 		tables: map[string]time.Duration{}, client: client, minTimestamp: map[string]int64{}}, nil
 }
 

@@ -80,9 +80,9 @@ func (t transport) Deliver(ctx context.Context, list []topics.Message) error {
 // publication converts a message of package topics. It marks a row of the current Write as done if an earlier attempt
 // has published it.
 func (s *Sink) publication(from topics.Message) message {
-	m := message{batch: from.Batch, expires: from.Expires, change: from.Change}
-	m.Message = mqttclient.Message{Topic: from.Topic, Payload: from.Payload, Retain: from.Retain, Owner: from.Table,
-		Confirm: true}
+	m := message{batch: from.Batch, expires: from.Expires, change: from.Change,
+		Message: mqttclient.Message{Topic: from.Topic, Payload: from.Payload, Retain: from.Retain, Owner: from.Table,
+			Confirm: true}}
 	m.Done = m.change != "" && s.acked[m.key()]
 	if from.IsWritten() {
 		m.source = sinks.Refusal{Batch: from.Batch, Row: from.Row}

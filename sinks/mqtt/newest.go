@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"signalbox/engine"
-	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 	"signalbox/sinks/topics"
@@ -94,11 +93,11 @@ func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 
 func rowMessage(topic string, b *sinks.Batch, i int, retained bool) message {
 	return message{
-		Message: mqttclient.Message{Topic: topic, Payload: rowPayload(b, i), Retain: retained, Owner: b.Table.Name,
-			ConfirmLarge: true},
-		batch:    b,
-		source:   sinks.Refusal{Batch: b, Row: i},
-		inSeries: !hasRowPerTopic(&b.Table)}
+		Topic: topic, Payload: rowPayload(b, i), Retain: retained, Owner: b.Table.Name,
+		ConfirmLarge: true,
+		batch:        b,
+		source:       sinks.Refusal{Batch: b, Row: i},
+		inSeries:     !hasRowPerTopic(&b.Table)}
 }
 
 // replaceDeleted returns a retained message for each topic whose newest row was deleted. The message has the newest
@@ -111,7 +110,7 @@ func (s *Sink) replaceDeleted(last *sinks.Batch, vacated map[string]bool) (list 
 	shown := s.retainedOf(last)
 	recent, newest := s.newestRows(last)
 	for _, topic := range slices.Sorted(maps.Keys(vacated)) {
-		m := message{Message: mqttclient.Message{Topic: topic, Retain: true, Owner: last.Table.Name}, batch: last}
+		m := message{Topic: topic, Retain: true, Owner: last.Table.Name, batch: last}
 		delete(shown, topic)
 		if i, found := newest[topic]; found {
 			m.Payload = rowPayload(recent, i)

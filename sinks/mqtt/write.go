@@ -309,6 +309,6 @@ func (s *Sink) alertMessages(b *sinks.Batch, i int) (list []message) {
 // alertMessage returns the message for a transition on its "state", "event" or "history" topic. States need no
 // ConfirmLarge, because verifyRetained reads them back.
 func (s *Sink) alertMessage(kind string, a *alert.Transition, payload []byte) message {
-	return message{Message: mqttclient.Message{Topic: topicOf(s.opt.Prefix, kind, a.Group, a.Rule, a.ID),
-		Payload: payload, Retain: kind == "state", Owner: sinks.Alerts, ConfirmLarge: kind != "state"}}
+	return message{Topic: topicOf(s.opt.Prefix, kind, a.Group, a.Rule, a.ID),
+		Payload: payload, Retain: kind == "state", Owner: sinks.Alerts, ConfirmLarge: kind != "state"}
 }

@@ -40,8 +40,7 @@ func hasState(err error, prefixes ...string) bool {
 
 // serverMessage returns the message of the server that err wraps, or else the text of err.
 func serverMessage(err error) string {
-	var e *pgconn.PgError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Message
 	}
 	return err.Error()

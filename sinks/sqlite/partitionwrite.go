@@ -41,7 +41,7 @@ func (c *chunkStore) create(rows *column.Batch) error {
 	}
 
 	times := rows.Cols[c.schema.Time].I64
-	d := &directory{partition: partition{oldest: slices.Min(times), newest: slices.Max(times)}}
+	d := &directory{oldest: slices.Min(times), newest: slices.Max(times)}
 	d.order = append(c.table.devicePositions(), c.schema.Time, idHigh, idLow)
 	if err := c.tx.QueryRow(`SELECT coalesce(max(id), 0) + 1 FROM _signalbox_partitions`).Scan(&d.id); err != nil {
 		return err

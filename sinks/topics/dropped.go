@@ -133,7 +133,7 @@ func (d *drops) describeStale(table string) string {
 
 // NoteTooOld counts a retained row that was not restored because of its age.
 func (s *Tracker) NoteTooOld(table string) {
-	s.dropped.add(table, drops{Dropped: commands.Dropped{TooOld: 1}})
+	s.dropped.add(table, drops{TooOld: 1})
 }
 
 // NoteRepeated records that the sink has restored a payload which its device may already have executed.

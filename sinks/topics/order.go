@@ -232,7 +232,7 @@ func (d *tableTopics) newestOf(rows engine.Changes) map[string]candidate {
 			continue
 		}
 		if payload := row.Message(b, i); payload != nil {
-			found[name] = candidate{topicRow: topicRow{id: id, time: time, table: d.table.Name},
+			found[name] = candidate{id: id, time: time, table: d.table.Name,
 				payload: payload, owner: d, batch: b, row: i}
 		}
 	}

@@ -70,7 +70,7 @@ func newTraffic(o fleetOptions, n *node) (*traffic, error) {
 	t.bays = make([]time.Time, max(0, int(math.Round(o.workshop*float64(o.buses)))))
 
 	for i := range o.buses {
-		v := &vehicle{dayEnds: 24 * time.Hour, agent: agent{uplink: &t.link, name: t.source.Next().BusID}}
+		v := &vehicle{dayEnds: 24 * time.Hour, uplink: &t.link, name: t.source.Next().BusID}
 		if o.night != "none" && i%nightBusEvery > 0 {
 			v.dayBegins = t.between(5*time.Hour, 390*time.Minute)
 			v.dayEnds = t.between(22*time.Hour, 24*time.Hour)

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -51,8 +52,8 @@ type run struct {
 func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 	r := &run{Config: cfg}
 	defer func() {
-		for i := len(r.stops) - 1; i >= 0; i-- {
-			err = errors.Join(err, r.stops[i]())
+		for _, v := range slices.Backward(r.stops) {
+			err = errors.Join(err, v())
 		}
 	}()
 

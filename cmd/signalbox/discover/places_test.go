@@ -9,7 +9,6 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/model"
 	"signalbox/cmd/signalbox/discover/internal/payload"
 	"signalbox/cmd/signalbox/discover/internal/vocab"
-	"signalbox/edge/decode"
 )
 
 // However a list is written, and whichever value it loses, no other one takes its column.
@@ -65,7 +64,7 @@ func TestACopyOfAMappingKeepsItsMinValues(t *testing.T) {
 	for _, want := range []int{0, 2} {
 		copied := model.Draft{Group: &model.Group{Format: payload.Format{Name: "json"}}}
 		for place, least := range []int{want, 0, 0} {
-			copied.Columns = append(copied.Columns, model.Column{Column: decode.Column{From: fmt.Sprintf("$.v[%d]", place), Type: "DOUBLE", MinValues: least}, Stats: &payload.Stats{Count: 1}})
+			copied.Columns = append(copied.Columns, model.Column{From: fmt.Sprintf("$.v[%d]", place), Type: "DOUBLE", MinValues: least, Stats: &payload.Stats{Count: 1}})
 		}
 		if got := copied.Mapping().Columns[0].MinValues; got != want {
 			t.Errorf("%d, want %d", got, want)

@@ -31,8 +31,8 @@ func fingerprint(v reflect.Value, seen map[uintptr]uint32) (sum uint32) {
 		}
 		return seen[v.Pointer()]
 	case reflect.Struct:
-		for i := range v.NumField() {
-			sum = 31*sum + fingerprint(v.Field(i), seen)
+		for _, field := range v.Fields() {
+			sum = 31*sum + fingerprint(field, seen)
 		}
 	case reflect.Slice:
 		for i := range v.Len() {

@@ -11,7 +11,6 @@ import (
 
 	"signalbox/cmd/signalbox/discover/internal/catalog"
 	"signalbox/cmd/signalbox/discover/internal/drift"
-	"signalbox/cmd/signalbox/discover/internal/model"
 	"signalbox/cmd/signalbox/discover/internal/payload"
 	"signalbox/cmd/signalbox/discover/internal/traits"
 	"signalbox/edge/decode"
@@ -33,7 +32,7 @@ func meterWatch(t *testing.T) (s *Watch, send func(topic, payload string)) {
 
 func TestARenamedMetricNeedsItsEmptied(t *testing.T) {
 	var moves Moves
-	moves.Ask(&decode.Mapping{Format: "sparkplug", Stream: "pump"}, decode.Column{Name: "t", From: "@['Motor/Temperature']"}, &traits.NewField{Candidate: model.Candidate{From: "@['Motor/Temp']", Stats: &payload.Stats{}}}, false, AddOptions{})
+	moves.Ask(&decode.Mapping{Format: "sparkplug", Stream: "pump"}, decode.Column{Name: "t", From: "@['Motor/Temperature']"}, &traits.NewField{From: "@['Motor/Temp']", Stats: &payload.Stats{}}, false, AddOptions{})
 	if got := strings.Join(moves.Notes, "\n"); !strings.HasSuffix(got, "append: OR contains(emptied, '|Motor/Temp|')") {
 		t.Error(got)
 	}
@@ -84,7 +83,7 @@ func TestAnotherScaleIsSeenLater(t *testing.T) {
 		"1 2 4 8 16 32 64 128 256 512 1024 11": "",
 	} {
 		s, send := meterWatch(t)
-		for _, n := range strings.Fields(numbers) {
+		for n := range strings.FieldsSeq(numbers) {
 			send("meters", fmt.Sprintf(`{"name":"A1","level":%s}`, n))
 			send("meters", `{"name":"B2","level":2.15}`)
 		}
@@ -142,7 +141,7 @@ func TestASecondDeviceInOneRowIsSeenLater(t *testing.T) {
 		// so it was when the key was chosen
 	} {
 		w, _ := meterWatch(t)
-		for _, one := range strings.Fields(readings) {
+		for one := range strings.FieldsSeq(readings) {
 			part := strings.Split(one, ":")
 			after, _ := time.ParseDuration(part[0] + "s")
 			w.See([]recording.Message{{Topic: "meters", Payload: fmt.Appendf(nil, `{"name":"A1","spot":%q,"level":%s}`, part[1], part[2]), At: time.Unix(1_800_000_000, 0).Add(after)}})
@@ -243,7 +242,7 @@ func TestTemperaturesInTenths(t *testing.T) {
 		"21.5 21.4 21.5 b:-127 b:-127 b:-127 b:21.5 b:21.4 b:21.5": "",
 	} {
 		var w *Watch
-		for _, start := range strings.Split(readings, "|") {
+		for start := range strings.SplitSeq(readings, "|") {
 			next := NewWatch(nil, nil)
 			if w != nil {
 				var kept Memory
@@ -253,7 +252,7 @@ func TestTemperaturesInTenths(t *testing.T) {
 				next.Recall(&kept, editOfAll(true))
 			}
 			w = next
-			for _, one := range strings.Fields(start) {
+			for one := range strings.FieldsSeq(start) {
 				room, number, other := strings.Cut(one, ":")
 				if !other {
 					room, number = "a", one
@@ -315,7 +314,7 @@ func TestAStepBetweenCelsiusAndFahrenheit(t *testing.T) {
 		"-40 -40.2 -40.1 -40 -40.3":         "",
 	} {
 		w := NewWatch(nil, nil)
-		for _, text := range strings.Fields(readings) {
+		for text := range strings.FieldsSeq(readings) {
 			x, _ := decode.Number(text)
 			w.Number("cold", "temp", "a", x)
 		}

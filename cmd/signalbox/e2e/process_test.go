@@ -201,8 +201,7 @@ func eventually(t testing.TB, what string, try func(context.Context) error) {
 // execOutput runs any command.
 func execOutput(name string, args ...string) (string, error) {
 	out, err := exec.Command(name, args...).Output()
-	var failed *exec.ExitError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("%s: %w: %s", name, err, failed.Stderr)
 	}
 	return string(out), err

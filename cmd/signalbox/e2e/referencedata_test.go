@@ -34,7 +34,7 @@ func recipeBlocks(t *testing.T, word string) map[string]string {
 // blocksOf is recipeBlocks for any guide.
 func blocksOf(t *testing.T, guide, word string) map[string]string {
 	blocks := map[string]string{}
-	for _, section := range strings.Split(readGuide(t, guide), "\n## ") {
+	for section := range strings.SplitSeq(readGuide(t, guide), "\n## ") {
 		if heading, _, _ := strings.Cut(section, "\n"); !strings.Contains(heading, word) {
 			continue
 		}

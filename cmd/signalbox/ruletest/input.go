@@ -255,7 +255,7 @@ var (
 
 // parseValues expands the series notation of Prometheus. An empty string in the result is a gap without a reading.
 func parseValues(in string) (out []string, err error) {
-	for _, word := range strings.Fields(in) {
+	for word := range strings.FieldsSeq(in) {
 		n := 1
 		from := 0.0
 		step := 0.0

@@ -140,7 +140,7 @@ func TestAFaultEndsWithAnEditOfItsColumn(t *testing.T) {
 	}
 	for about, stays := range map[string]bool{"a.x": false, "a.y": true, "a.": false, "b.x": true, "b.": true} {
 		stream, column, _ := strings.Cut(about, ".")
-		l := faultTracker{faults: []*fault{{Fault: decode.Fault{Stream: stream, Column: column}, refused: column == "", examples: make([]example, 1)}}}
+		l := faultTracker{faults: []*fault{{Stream: stream, Column: column, refused: column == "", examples: make([]example, 1)}}}
 		if l = l.kept(editionOf("1", nil, with("W")), editionOf("2", []byte("kW"), with("kW")), with("kW")); len(l.faults) > 0 != stays {
 			t.Errorf("%s: %d faults", about, len(l.faults))
 		}

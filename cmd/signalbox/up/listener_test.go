@@ -7,7 +7,6 @@ import (
 
 	"signalbox/edge"
 	"signalbox/edge/decode"
-	"signalbox/edge/source"
 	"signalbox/edge/source/mqtt"
 )
 
@@ -22,7 +21,7 @@ func plugs(change func(*edge.Config)) *edge.Config {
 }
 
 func (o *listener) send(topic, payload string) {
-	o.hear(mqtt.Heard{Message: source.Message{Topic: topic, Payload: []byte(payload), At: time.Unix(1_700_000_000, 0)}})
+	o.hear(mqtt.Heard{Topic: topic, Payload: []byte(payload), At: time.Unix(1_700_000_000, 0)})
 }
 
 // A save of edge.yaml ends the notices that it solves, and no others.
@@ -92,7 +91,7 @@ func TestASecondDeviceInOneRowIsNamed(t *testing.T) {
 	o := newListener(cfg, nil)
 	for round := range 6 {
 		for _, payload := range []string{`{"spot":"hall","power":"5 W"}`, `{"spot":"shed","power":"90 W"}`}[:1+round/3] {
-			o.hear(mqtt.Heard{Message: source.Message{Topic: "plug/P1", Payload: []byte(payload), At: time.Unix(1_700_000_000+10*int64(round), 0)}})
+			o.hear(mqtt.Heard{Topic: "plug/P1", Payload: []byte(payload), At: time.Unix(1_700_000_000+10*int64(round), 0)})
 		}
 		o.next = time.Time{}
 		o.compare(cfg, "signalbox", "f")

@@ -20,7 +20,7 @@ import (
 func start(cfg *edge.Config, file, powers string) string {
 	o := newListener(cfg, nil)
 	m := recall(cfg, editionOf(file, fmt.Append(nil, cfg.Mappings, cfg.Ignore), cfg.Mappings), o.watch, time.Time{})
-	for _, power := range strings.Fields(powers) {
+	for power := range strings.FieldsSeq(powers) {
 		o.send("plug/P1", `{"power":`+power+`}`)
 	}
 	o.compare(cfg, "signalbox", "f")

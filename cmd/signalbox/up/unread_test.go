@@ -81,7 +81,7 @@ func TestKeptMessagesAreReadOnceByWhatWasAdded(t *testing.T) {
 	o.findAdded(before, now)
 	early := o.takeAdded(time.Now().Add(time.Hour))
 	o.begun()
-	o.hear(mqtt.Heard{Message: source.Message{Topic: "tank/retained", Payload: []byte(`{"level":4}`), Retained: true}})
+	o.hear(mqtt.Heard{Topic: "tank/retained", Payload: []byte(`{"level":4}`), Retained: true})
 	var got []string
 	for _, b := range o.takeAdded(time.Now().Add(retainedWithin)) {
 		for row := range b.Len {

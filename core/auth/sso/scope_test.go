@@ -8,8 +8,8 @@ import (
 )
 
 func TestGroupsGrantScopes(t *testing.T) {
-	c := &Client{Config: Config{RoleClaim: "groups", NameClaim: "email", Read: []string{"planning"},
-		Scoped: []string{"contractor -> depot=west", "depot-* -> depot=*"}}}
+	c := &Client{RoleClaim: "groups", NameClaim: "email", Read: []string{"planning"},
+		Scoped: []string{"contractor -> depot=west", "depot-* -> depot=*"}}
 	for groups, want := range map[string]auth.Role{"depot-north": "scope:depot=north", "depot-north planning": auth.Read,
 		"depot-north contractor": "scope:depot=west", "contractors": "", "depot-": ""} {
 		var list []any

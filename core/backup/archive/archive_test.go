@@ -62,7 +62,7 @@ func newNode(t *testing.T, to string, keep time.Duration) *node {
 }
 
 func (n *node) execute(sql string) {
-	n.must(n.submit(n.t.Context(), fsm.ChangeItem(fsm.Change{Change: ddl.Change{SQL: []ddl.File{{Text: sql}}}})))
+	n.must(n.submit(n.t.Context(), fsm.ChangeItem(fsm.Change{SQL: []ddl.File{{Text: sql}}})))
 }
 
 var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

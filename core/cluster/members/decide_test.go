@@ -9,7 +9,7 @@ import (
 
 // at is a node that answers. Its name is in its id.
 func at(id, addr, cluster string, members ...string) Info {
-	return Info{Hello: raftstore.Hello{ID: id, Name: Name(id), Addr: addr, Cluster: cluster}, Members: members, Peers: []string{"a=A", "b=B", "c=C"}}
+	return Info{ID: id, Name: Name(id), Addr: addr, Cluster: cluster, Members: members, Peers: []string{"a=A", "b=B", "c=C"}}
 }
 
 func with(i Info, change func(*Info)) Info {

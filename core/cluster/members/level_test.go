@@ -11,7 +11,7 @@ import (
 func TestNextLevel(t *testing.T) {
 	members := []raftstore.Member{{ID: "a@1", Voter: true}, {ID: "b@1", Voter: true}, {ID: "c@1"}}
 	node := func(id string, level int) Info {
-		return Info{Hello: raftstore.Hello{ID: id}, Version: "0.1.0", Level: level}
+		return Info{ID: id, Version: "0.1.0", Level: level}
 	}
 	held := node("c@1", engine.FirstLevel)
 	held.Held = true

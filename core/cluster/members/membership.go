@@ -287,7 +287,7 @@ func (m *Membership) OtherVoters(ctx context.Context) (out []Info) {
 		was, _ := m.Peers.Find(x.ID)
 		a, err := m.Peers.Ask(ctx, cmp.Or(was.Addr, x.Addr))
 		if err != nil || a.ID != x.ID {
-			a = Info{Hello: raftstore.Hello{ID: x.ID}, Problem: "it does not answer"}
+			a = Info{ID: x.ID, Problem: "it does not answer"}
 		}
 		out = append(out, a)
 	}

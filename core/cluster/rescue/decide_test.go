@@ -5,15 +5,14 @@ import (
 	"testing"
 
 	"signalbox/core/cluster/members"
-	"signalbox/raftstore"
 )
 
 // What a node does that can't use its data.
 func TestPlan(t *testing.T) {
-	leader := members.Info{Hello: raftstore.Hello{Name: "b", Cluster: "7"}, Leads: true}
-	follower := members.Info{Hello: raftstore.Hello{Name: "c", Cluster: "7"}}
+	leader := members.Info{Name: "b", Cluster: "7", Leads: true}
+	follower := members.Info{Name: "c", Cluster: "7"}
 	forces := func(name string, index uint64) members.Info {
-		return members.Info{Hello: raftstore.Hello{Name: name}, Repairs: true, Forces: true, Index: index}
+		return members.Info{Name: name, Repairs: true, Forces: true, Index: index}
 	}
 	for _, x := range []struct {
 		what   string

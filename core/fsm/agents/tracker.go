@@ -92,7 +92,7 @@ type Tracker struct {
 
 // New returns a Tracker without agents.
 func New(host Host, limits Limits, features feature.At) *Tracker {
-	return &Tracker{registry: registry{limits: limits, features: features}, host: host, byName: map[string]*agent{}}
+	return &Tracker{limits: limits, features: features, host: host, byName: map[string]*agent{}}
 }
 
 // Raise begins a feature level.

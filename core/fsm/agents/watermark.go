@@ -60,7 +60,7 @@ func (t *Tracker) addStream(name string) int {
 	if i := t.findStream(name); i >= 0 {
 		return i
 	}
-	t.streams = append(t.streams, watermark{name: name, certificate: certificate{low: unset}, holder: nobody})
+	t.streams = append(t.streams, watermark{name: name, low: unset, holder: nobody})
 	return len(t.streams) - 1
 }
 

@@ -81,7 +81,7 @@ func (c *comparison) add(keys []uint64) {
 		}
 	}
 	if len(c.Changed) > maxChangedKeys {
-		*c = comparison{Comparison: Comparison{Table: c.Table}, all: true}
+		*c = comparison{Table: c.Table, all: true}
 	}
 }
 
@@ -99,7 +99,7 @@ func (j *Job) comparisonOf(table string) *comparison {
 // compare applies an OpCompare step.
 func (j *Job) compare(step Comparison) {
 	if j.comparisonOf(step.Table) == nil {
-		j.compared = append(j.compared, comparison{Comparison: Comparison{Table: step.Table}})
+		j.compared = append(j.compared, comparison{Table: step.Table})
 	}
 
 	c := j.comparisonOf(step.Table)

@@ -36,7 +36,7 @@ func (c *cluster) do(node, verb, name string) error {
 		}
 		return err
 	case "commit":
-		j.Tables = []Table{{Backfill: engine.Backfill{Table: name}}}
+		j.Tables = []Table{{Table: name}}
 		err := c.Admit(&j, &ddl.Plan{})
 		if err == nil {
 			c.CommitRows(c.Entry, j, nil)
@@ -99,7 +99,7 @@ func (c *cluster) describe(err error) string {
 func TestScripts(t *testing.T) {
 	for _, name := range []string{"owner.txt", "exclusion.txt", "tail.txt"} {
 		script, err := os.ReadFile(filepath.Join("testdata", name))
-		c := &cluster{Entry: Entry{Engine: engine.New(engine.DefaultOptions())}, ids: map[string]uint64{}}
+		c := &cluster{Engine: engine.New(engine.DefaultOptions()), ids: map[string]uint64{}}
 		if err := errors.Join(err, c.edit("a"), c.edit("b")); err != nil {
 			t.Fatal(err)
 		}

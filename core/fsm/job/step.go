@@ -101,7 +101,7 @@ func (s *Set) Apply(e Entry, step *Step) error {
 		j.tail = &Tail{}
 		j.FromStored = len(step.Piece) > 0
 		if j.FromStored {
-			j.Sources = []Source{{Backfill: engine.Backfill{Table: string(step.Piece)}}}
+			j.Sources = []Source{{Table: string(step.Piece)}}
 		}
 	case OpCompare:
 		j.compare(step.Comparison)

@@ -31,12 +31,12 @@ func (o *Outbox) Ahead(sink string) map[string]uint64 {
 
 // dropTableCursors removes the table cursors whose sink has caught up with them or is no longer registered.
 func (o *Outbox) dropTableCursors() {
-	for i := len(o.cursors) - 1; i >= 0; i-- {
-		sink, _, ofTable := strings.Cut(o.cursors[i].Name, tableSeparator)
+	for i, v := range slices.Backward(o.cursors) {
+		sink, _, ofTable := strings.Cut(v.Name, tableSeparator)
 		if !ofTable {
 			continue
 		}
-		if at, ok := o.find(sink); !ok || o.cursors[at].UpTo >= o.cursors[i].UpTo {
+		if at, ok := o.find(sink); !ok || o.cursors[at].UpTo >= v.UpTo {
 			o.cursors = slices.Delete(o.cursors, i, i+1)
 		}
 	}

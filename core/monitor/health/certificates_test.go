@@ -16,7 +16,7 @@ func TestTheCertificateOfAParkedAgentExpires(t *testing.T) {
 	s := newSite(t)
 	s.submit(fsm.RaiseItem(engine.Level))
 	s.must(Declare(t.Context(), s.Machine, &catalog.Catalog{State: s.Machine, Submit: s.alone}))
-	s.submit(fsm.ReportItem("shop", [16]byte{}, &wire.Report{Condition: wire.Condition{Stop: wire.Parked}}))
+	s.submit(fsm.ReportItem("shop", [16]byte{}, &wire.Report{Stop: wire.Parked}))
 	check := func(it fsm.Item, alerts, reason string) {
 		t.Helper()
 		s.submit(it)

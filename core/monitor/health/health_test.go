@@ -163,8 +163,8 @@ func (s *site) submit(it fsm.Item) {
 
 // lead begins as a new leader does.
 func (s *site) lead() {
-	s.reporter = &reporter{Options: Options{Submit: s.alone, Machine: s.Machine,
-		Clock: func() time.Time { return time.UnixMicro(s.clock) }},
+	s.reporter = &reporter{Submit: s.alone, Machine: s.Machine,
+		Clock:   func() time.Time { return time.UnixMicro(s.clock) },
 		lastRow: map[string]health{}, writtenAt: map[string]time.Time{}, seen: map[string][2]uint64{}}
 }
 
@@ -281,7 +281,7 @@ func TestParkedForThreeDays(t *testing.T) {
 	s.must(err)
 	_, err = c.Apply(t.Context(), catalog.Request{Files: files})
 	s.must(err)
-	s.submit(fsm.ReportItem("shop", [16]byte{}, &wire.Report{Condition: wire.Condition{Stop: wire.Parked}}))
+	s.submit(fsm.ReportItem("shop", [16]byte{}, &wire.Report{Stop: wire.Parked}))
 	for _, step := range []struct {
 		hours int
 		want  alert.State

@@ -27,8 +27,8 @@ func TestStreamHeldBackNamesTheAgent(t *testing.T) {
 	for _, name := range []string{"b1", "b2"} {
 		must(a.Submit(ctx, fsm.GrantItem(&wire.Hello{Protocol: wire.Protocol, Agent: name, Install: [16]byte{1}})))
 	}
-	r := reporter{Options: Options{Submit: a, Machine: a.Machine,
-		Clock: func() time.Time { return time.UnixMicro(a.clock) }},
+	r := reporter{Submit: a, Machine: a.Machine,
+		Clock:   func() time.Time { return time.UnixMicro(a.clock) },
 		lastRow: map[string]health{}, writtenAt: map[string]time.Time{}, seen: map[string][2]uint64{}}
 	beat := func(name string, behind, linger time.Duration) {
 		at := a.clock*1000 - int64(behind)

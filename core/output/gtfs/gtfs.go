@@ -102,8 +102,8 @@ func VehiclePositions(rows *column.Batch, now time.Time) (*Feed, error) {
 		return nil, err
 	}
 
-	f := &Feed{message: &gtfs.FeedMessage{Header: &gtfs.FeedHeader{GtfsRealtimeVersion: proto.String("2.0"),
-		Incrementality: gtfs.FeedHeader_FULL_DATASET.Enum(), Timestamp: proto.Uint64(uint64(now.Unix()))}}}
+	f := &Feed{message: &gtfs.FeedMessage{Header: &gtfs.FeedHeader{GtfsRealtimeVersion: new("2.0"),
+		Incrementality: gtfs.FeedHeader_FULL_DATASET.Enum(), Timestamp: new(uint64(now.Unix()))}}}
 
 	at := map[string]*gtfs.FeedEntity{}
 	for i := range rows.Len {
@@ -116,7 +116,7 @@ func VehiclePositions(rows *column.Batch, now time.Time) (*Feed, error) {
 
 		switch e := at[id]; {
 		case e == nil:
-			at[id] = &gtfs.FeedEntity{Id: proto.String(id), Vehicle: v}
+			at[id] = &gtfs.FeedEntity{Id: new(id), Vehicle: v}
 			f.message.Entity = append(f.message.Entity, at[id])
 		case v.GetTimestamp() >= e.Vehicle.GetTimestamp():
 			e.Vehicle = v

@@ -133,7 +133,7 @@ func TestManualAgreesWithExceptions(t *testing.T) {
 			t.Fatalf("row %d is about%s", i+1, row[0])
 		}
 		for k := 2; k < len(header)-1; k++ {
-			for _, name := range strings.Split(header[k], ",") {
+			for name := range strings.SplitSeq(header[k], ",") {
 				job, says := strings.ToLower(strings.Trim(name, " `")), row[k]
 				if (findException(exceptions, job+"-aged", kind, "") != nil) != strings.Contains(says, "warning") {
 					t.Errorf("%s, %s: the manual says%s", kind, job, says)

@@ -53,7 +53,7 @@ func Plan(table *keyed.State, r Request, ask func(sql string) string) (*Edit, er
 	// Look the row up by its key. If there is none, current has only the key, and the edit expects version 0, which
 	// means no row.
 	current := p.key.over(slices.Repeat([]column.Datum{column.NullDatum}, len(table.Schema.Fields)))
-	edit := &Edit{Edit: keyed.Edit{Delete: r.Delete, Expect: new(uint64)}}
+	edit := &Edit{Delete: r.Delete, Expect: new(uint64)}
 	at, exists := table.Find(current)
 	if exists {
 		current = table.Rows().Row(at)

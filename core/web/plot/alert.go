@@ -93,7 +93,7 @@ func (a *Alert) draw(s slots, values [][]float64, names []string, colors charts.
 
 	opt.XAxis.Labels = s.labels(a.Zone)
 	opt.XAxis.LabelCount = min(s.n, 5)
-	opt.XAxis.BoundaryGap = charts.Ptr(false)
+	opt.XAxis.BoundaryGap = new(false)
 	opt.XAxis.LabelFontStyle = words
 	opt.YAxis[0].LabelFontStyle = words
 	setScale(&opt.YAxis[0], values, alertSteps)

@@ -94,10 +94,10 @@ func drawBars(p *charts.Painter, c *series.Chart, top int, theme charts.ColorPal
 
 	opt := charts.NewBarChartOptionWithData(values)
 	opt.Theme = theme
-	opt.Legend.Show = charts.Ptr(false) // ours has room for many names
+	opt.Legend.Show = new(false) // ours has room for many names
 	opt.Padding = charts.NewBox(4, top, 16, 4)
 	opt.ValueFormatter = formatNumber
-	opt.BarMargin = charts.Ptr(0.0)
+	opt.BarMargin = new(0.0)
 
 	for _, name := range c.Categories {
 		opt.CategoryAxis.Labels = append(opt.CategoryAxis.Labels, clip(name))

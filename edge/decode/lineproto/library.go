@@ -256,8 +256,7 @@ func reason(err error) (Reason, string) {
 	if errors.Is(err, errLong) {
 		return TooLong, fmt.Sprintf("longer than %d bytes: is a quote not closed?", maxLine)
 	}
-	var d *lp.DecodeError
-	if errors.As(err, &d) {
+	if d, ok := errors.AsType[*lp.DecodeError](err); ok {
 		return Malformed, fmt.Sprintf("column %d: %v", d.Column, d.Err)
 	}
 	return Malformed, err.Error()

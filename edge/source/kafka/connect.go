@@ -85,7 +85,7 @@ func (s *Source) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 }
 
 func (s *Source) brokers() (out []string) {
-	for _, b := range strings.Split(s.at.Host, ",") {
+	for b := range strings.SplitSeq(s.at.Host, ",") {
 		if _, _, err := net.SplitHostPort(b); err != nil {
 			b = net.JoinHostPort(b, "9092")
 		}

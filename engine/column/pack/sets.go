@@ -39,7 +39,7 @@ func AppendSet(dst []byte, words []uint64) []byte {
 	}
 
 	dst = append(dst, asWords)
-	for i := 0; i < used; i++ {
+	for i := range used {
 		dst = append(dst, byte(words[i>>3]>>(8*(i&7))))
 	}
 	return dst

@@ -190,7 +190,7 @@ func (x *Expander) probe(t *template) (unknown *sql.Ident, err error) {
 		}
 		if id, ok := e.(*sql.Ident); ok {
 			names = append(names, id)
-			return &sql.Ident{Pos: sql.Pos{Line: len(names), Col: numbered}, Parts: id.Parts}
+			return &sql.Ident{Line: len(names), Col: numbered, Parts: id.Parts}
 		}
 		return nil
 	}))

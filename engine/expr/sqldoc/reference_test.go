@@ -31,7 +31,7 @@ func Sample() (*engine.Engine, error) {
 		return nil, err
 	}
 	var rows []string
-	for _, line := range strings.Split(sampleRows, "\n") {
+	for line := range strings.SplitSeq(sampleRows, "\n") {
 		f := strings.Fields(line)
 		rows = append(rows, fmt.Sprintf("(TIMESTAMP'2026-03-02 08:00:%02s', '%s', '%s', CAST(%s AS BIGINT), %sL, %sD, %sL, %s, %s, %s)", f[0], f[1], f[2], f[3], f[4], f[5], f[6], f[7], f[8], f[9]))
 	}

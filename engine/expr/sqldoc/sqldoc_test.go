@@ -118,7 +118,7 @@ func runStatement(e *engine.Engine, s sql.Statement) error {
 
 func refusedBlock(t *testing.T, e *engine.Engine, text string) int {
 	n, want := 0, ""
-	for _, part := range strings.Split(text, ";\n") {
+	for part := range strings.SplitSeq(text, ";\n") {
 		part = strings.TrimSpace(part)
 		if part == "" {
 			continue

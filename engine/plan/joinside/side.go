@@ -140,8 +140,8 @@ func (s *Side) sortByGroup(groups []int32) {
 
 	// Fill each group from the back, which moves its element of starts from its end to its beginning.
 	s.members = make([]int32, s.starts[s.Table.Len()])
-	for r := len(groups) - 1; r >= 0; r-- {
-		if g := groups[r]; g >= 0 {
+	for r, g := range slices.Backward(groups) {
+		if g >= 0 {
 			s.starts[g]--
 			s.members[s.starts[g]] = int32(r)
 		}

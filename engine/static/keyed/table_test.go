@@ -15,7 +15,7 @@ import (
 func TestCapturesBesideChanges(t *testing.T) {
 	schema := &column.Schema{Time: -1, Fields: []column.Field{
 		{Name: "id", Type: column.Of(column.BigInt)}, {Name: "note", Type: column.Of(column.String)}}}
-	state := &State{Definition: Definition{Key: []string{"id"}, Editable: true}, Schema: schema}
+	state := &State{Key: []string{"id"}, Editable: true, Schema: schema}
 	table, _ := New(column.NewBatch(schema, 0), state.Key)
 	rng, model := rand.New(rand.NewPCG(1, 1)), map[int64]column.Datum{}
 	var readers sync.WaitGroup

@@ -131,7 +131,7 @@ func pseudoColumns(s *model.Stream, e *model.Readings) (out []model.Column) {
 	}
 
 	for name, text := range e.Texts[key][:min(len(seen), vocab.MaxColumns)] {
-		c := model.Column{Column: decode.Column{Name: vocab.Snake(text), Value: text, Type: "DOUBLE"},
+		c := model.Column{Name: vocab.Snake(text), Value: text, Type: "DOUBLE",
 			Stats: &seen[name]}
 		hasNumbers := name > 0 && c.Stats.Count > 0
 		if hasNumbers && (!traits.HasUnit(s, &s.Columns[value]) || traits.LooksScaled(s, &c)) {

@@ -123,7 +123,7 @@ func frameColumns(texts []payload.TimedValue, coding string, f *frames.Format) (
 			at := slices.IndexFunc(out, func(c model.Column) bool { return c.Name == v.Name })
 			if at < 0 {
 				at = len(out)
-				out = append(out, model.Column{Column: decode.Column{Name: v.Name, Type: "DOUBLE"}, Stats: &payload.Stats{},
+				out = append(out, model.Column{Name: v.Name, Type: "DOUBLE", Stats: &payload.Stats{},
 					DisplayUnit: v.Unit, Scaled: true})
 			}
 			out[at].Stats.Add(decode.Value{Kind: decode.Word, Text: prose.Number(v.Number)}, m.Received)

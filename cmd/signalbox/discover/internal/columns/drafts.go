@@ -195,7 +195,7 @@ func (dr *drafter) addTopicColumns(t *model.Draft) {
 			name = "part"
 		}
 		t.Columns = append(t.Columns,
-			model.Column{Column: decode.Column{Name: name, Value: t.Name, Type: "STRING"}, Stats: t.Names, Key: true,
+			model.Column{Name: name, Value: t.Name, Type: "STRING", Stats: t.Names, Key: true,
 				InTopic: true, KeyFixed: true})
 	}
 }

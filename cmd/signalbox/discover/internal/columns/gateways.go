@@ -10,7 +10,6 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/payload"
 	"signalbox/cmd/signalbox/discover/internal/traits"
 	"signalbox/cmd/signalbox/discover/internal/vocab"
-	"signalbox/edge/decode"
 )
 
 // A gateway may publish its own heartbeat or startup message on the topic of its devices. Among their readings it
@@ -25,8 +24,8 @@ func splitKeyless(g *model.Group) []*model.Group {
 	}
 
 	for _, k := range payload.FieldOf(g.Samples).Children {
-		c := model.Column{Column: decode.Column{Name: vocab.Snake(k.Key), From: "$" + payload.PathStep(k.Key),
-			Type: k.Stats.ColumnType(k.Key)}, Stats: &k.Stats}
+		c := model.Column{Name: vocab.Snake(k.Key), From: "$" + payload.PathStep(k.Key),
+			Type: k.Stats.ColumnType(k.Key), Stats: &k.Stats}
 		optionalScalar := k.Count != len(g.Samples) && k.Stats.Count-k.Stats.Nulls >= k.Count
 		mayBeKey := optionalScalar && traits.RankByName(c) == model.RankDevice
 		if !mayBeKey || (!k.Stats.Repeats && !traits.HasDeviceOnlyName(&c)) {

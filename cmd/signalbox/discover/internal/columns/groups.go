@@ -150,9 +150,9 @@ func (dr *drafter) limitStreams(list []*model.Draft) []*model.Draft {
 		return true
 	})
 
-	rest.Columns = []model.Column{{Column: decode.Column{Name: "topic", From: "{#}", Type: "STRING"}, Stats: topic,
+	rest.Columns = []model.Column{{Name: "topic", From: "{#}", Type: "STRING", Stats: topic,
 		Key: true, InTopic: true},
-		{Column: decode.Column{Name: "value", From: "$", Type: "STRING"}, Stats: text, AsJSON: true}}
+		{Name: "value", From: "$", Type: "STRING", Stats: text, AsJSON: true}}
 	return append(list, rest)
 }
 
@@ -269,7 +269,7 @@ func addRecordKey(t *model.Draft) {
 
 	name := t.FreeName("device_key", "device_key_2")
 	t.Columns = append(t.Columns,
-		model.Column{Column: decode.Column{Name: name, From: "{key}", Type: "STRING"}, Stats: v, Key: true})
+		model.Column{Name: name, From: "{key}", Type: "STRING", Stats: v, Key: true})
 }
 
 // minRecordsPerKey is the average above which record keys repeat by design, and not through redelivery.

@@ -7,7 +7,6 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/model"
 	"signalbox/cmd/signalbox/discover/internal/payload"
 	"signalbox/cmd/signalbox/discover/internal/vocab"
-	"signalbox/edge/decode"
 )
 
 // Line protocol escapes spaces, commas and equals signs in names.
@@ -58,7 +57,7 @@ func addTopicTags(t *model.Draft) {
 			name += "_topic"
 		}
 		t.Columns = append(t.Columns,
-			model.Column{Column: decode.Column{Name: name, From: "{" + l.Name + "}", Type: "STRING"},
+			model.Column{Name: name, From: "{" + l.Name + "}", Type: "STRING",
 				Stats: &payload.Stats{Distinct: l.Names}})
 	}
 }

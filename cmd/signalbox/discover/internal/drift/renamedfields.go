@@ -64,9 +64,9 @@ func renamesBetween(old, m *decode.Mapping) (out []renamedColumn) {
 			continue
 		}
 
-		fresh := traits.NewField{Candidate: model.Candidate{Names: strings.FieldsFunc(c.From, func(r rune) bool {
+		fresh := traits.NewField{Names: strings.FieldsFunc(c.From, func(r rune) bool {
 			return strings.ContainsRune(".[]'", r)
-		})}}
+		})}
 		for _, o := range old.Columns {
 			if isNumber(o) && !slices.Contains(traits.PathsOf(o), c.From) && fresh.IsCalledAs(o.Name, traits.PathsOf(o)) {
 				out = append(out,

@@ -53,8 +53,8 @@ type Watch struct {
 
 // NewWatch returns a Watch for the messages that a folder's mappings read.
 func NewWatch(files []ddl.File, mappings []decode.Mapping) *Watch {
-	w := &Watch{Memory: Memory{Columns: map[string]*columnState{}, Series: map[string]*series{},
-		Units: map[string]string{}, Words: map[string]*stateFormat{}},
+	w := &Watch{Columns: map[string]*columnState{}, Series: map[string]*series{},
+		Units: map[string]string{}, Words: map[string]*stateFormat{},
 		sharing: map[string]*Sharing{}, labels: map[string]*labelHistory{}, turns: map[string]*recentValues{},
 		steps: map[string]*degreeStep{}, shared: map[string]string{},
 		nameColumns: map[string]bool{}, valueColumns: map[string]bool{}}

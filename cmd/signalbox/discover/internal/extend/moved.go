@@ -321,7 +321,7 @@ func copyOf(old *decode.Mapping, t *model.Draft) *model.Draft {
 		return nil
 	}
 
-	out := &model.Draft{Group: &g, Rows: old.Rows, Stream: old.Stream, Time: old.Time, Addition: model.Addition{Base: old}}
+	out := &model.Draft{Group: &g, Rows: old.Rows, Stream: old.Stream, Time: old.Time, Base: old}
 	for _, c := range old.Columns {
 		c.Type = cmp.Or(strings.ToUpper(c.Type), "STRING")
 		// These placeholder statistics keep a comment about the values out of the mapping.
@@ -402,7 +402,7 @@ func scaleCaveat(t *model.Draft, like *decode.Mapping, unmoved []recording.Messa
 
 		v := valuesOf(old, i+1)
 		size := c.Stats.Magnitude()
-		sent := model.Column{Column: decode.Column{Name: vocab.Snake(c.From), Type: c.Type}, Stats: &payload.Stats{}}
+		sent := model.Column{Name: vocab.Snake(c.From), Type: c.Type, Stats: &payload.Stats{}}
 		for _, text := range c.Stats.Distinct {
 			sent.Stats.Add(decode.Value{Kind: decode.Word, Text: strings.TrimSuffix(text, ".0")}, opt.Now)
 		}

@@ -259,7 +259,7 @@ func fieldDrafts(pass *infer.Pass, old *decode.Mapping, keys []decode.Column, sa
 			if t == nil {
 				t = &model.Draft{Group: &model.Group{Levels: model.LevelsOf(old.Topic), Format: samples[0].Format},
 					Stream: stream, Rows: old.Rows, Time: old.Time,
-					Addition: model.Addition{Base: old, Known: m.Known, Has: map[*recording.Message]bool{}}}
+					Base: old, Known: m.Known, Has: map[*recording.Message]bool{}}
 				together[with] = t
 				out = append(out, t)
 			}

@@ -53,7 +53,7 @@ func withoutWhen(old *decode.Mapping, messages []recording.Message) *model.Strea
 	for _, c := range old.Columns {
 		if c.From != "" && !slices.ContainsFunc(t.Columns, func(o model.Column) bool { return o.From == c.From }) {
 			t.Columns = append(t.Columns,
-				model.Column{Column: decode.Column{Name: t.FreeName("value", "value_2"), From: c.From, Type: "STRING"},
+				model.Column{Name: t.FreeName("value", "value_2"), From: c.From, Type: "STRING",
 					Stats: &payload.Stats{}})
 		}
 	}

@@ -214,7 +214,7 @@ func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Dr
 	}
 
 	out := &model.Draft{Group: t.Group, Rows: t.Rows, Stream: old.Stream, Time: t.Time,
-		Addition: model.Addition{Base: asFallback(t, *old)}}
+		Base: asFallback(t, *old)}
 	if strings.HasPrefix(old.Time.From, "{") {
 		out.Time = old.Time
 	}
@@ -291,7 +291,7 @@ func successor(old decode.Column, list []model.Column) (at int, sure bool) {
 			return old.From == "$" && vocab.GenericValue.MatchString(vocab.LastPart(c.From))
 		},
 		func(c model.Column) bool {
-			return (&traits.NewField{Candidate: model.Candidate{Names: []string{c.Name}}}).IsCalledAs(old.Name,
+			return (&traits.NewField{Names: []string{c.Name}}).IsCalledAs(old.Name,
 				[]string{old.From})
 		},
 		func(c model.Column) bool {

@@ -90,7 +90,7 @@ func (h Folder) addRenamedTopics(moves *Moves, drafts []*model.Draft, rest []rec
 // It prefers a similar name, then the only column that other devices still fill with similar numbers.
 func (h Folder) renamedTopic(moves *Moves, t *model.Draft, before [][]recording.Message,
 	opt AddOptions) (_ *model.Draft, _ *model.Column, alike bool) {
-	word := &traits.NewField{Candidate: model.Candidate{Names: []string{lastFixedLevel(model.TopicPattern(t.Levels))}}}
+	word := &traits.NewField{Names: []string{lastFixedLevel(model.TopicPattern(t.Levels))}}
 	var others []*model.Draft
 	var its *model.Column
 	for i := range h.Mappings {

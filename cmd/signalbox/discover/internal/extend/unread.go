@@ -225,8 +225,8 @@ func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []
 		note := func(v decode.Value, path string, names []string, isLost bool) {
 			m := byPath[path]
 			if m == nil {
-				m = &traits.NewField{Candidate: model.Candidate{From: path, Names: names, Stats: &payload.Stats{},
-					Owner: &payload.Field{}, Text: v.Kind == decode.Array}}
+				m = &traits.NewField{From: path, Names: names, Stats: &payload.Stats{},
+					Owner: &payload.Field{}, Text: v.Kind == decode.Array}
 				byPath[path] = m
 				all = append(all, m)
 			}

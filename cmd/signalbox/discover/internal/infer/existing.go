@@ -75,7 +75,7 @@ func isCommonLevel(level string) bool {
 
 // isUserGivenName reports a topic level that is neither an ID nor a word of the vocabulary.
 func isUserGivenName(level string) bool {
-	node := &topics.Node{Level: model.Level{Text: level}}
+	node := &topics.Node{Text: level}
 	return !vocab.IsID(level) && !isCommonLevel(level) && !node.IsOfProgram()
 }
 

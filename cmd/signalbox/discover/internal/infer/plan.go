@@ -74,10 +74,10 @@ type Pass struct {
 
 func NewPass(opt Options) *Pass {
 	return &Pass{
-		Now:         opt.Now,
-		Clock:       clock.Chooser{ZoneName: cmp.Or(opt.Zone, "UTC"), Now: opt.Now},
-		Keys:        map[string][]string{},
-		StreamNames: columns.StreamNames{Used: slices.Clone(opt.Taken)},
+		Now:   opt.Now,
+		Clock: clock.Chooser{ZoneName: cmp.Or(opt.Zone, "UTC"), Now: opt.Now},
+		Keys:  map[string][]string{},
+		Used:  slices.Clone(opt.Taken),
 	}
 }
 
@@ -86,7 +86,7 @@ func (pass *Pass) Decode(m decode.Mapping, messages []recording.Message) (*model
 }
 
 func NewPlan(opt Options) *Plan {
-	plan := &Plan{Input: render.Input{Broker: opt.Broker, Overrides: opt.AsFlags()}, Options: opt, Group: "devices"}
+	plan := &Plan{Broker: opt.Broker, Overrides: opt.AsFlags(), Options: opt, Group: "devices"}
 	if !slices.Equal(opt.Topics, []string{"#"}) {
 		plan.Watch = opt.Topics
 	}

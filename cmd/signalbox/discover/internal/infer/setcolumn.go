@@ -190,7 +190,7 @@ func (pass *Pass) resolvePath(drafts []*model.Draft, from string,
 
 // setFrom sets the path of a column, creating the column if necessary.
 func (pass *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
-	old := model.Column{Column: decode.Column{Name: s.Column}}
+	old := model.Column{Name: s.Column}
 	if len(having) > 0 {
 		if m := columnPath.FindStringSubmatch(s.Value); m != nil && columnNamed(having[0], m[2]) == nil &&
 			slices.ContainsFunc(drafts, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {

@@ -10,7 +10,6 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/model"
 	"signalbox/cmd/signalbox/discover/internal/pivot"
 	"signalbox/cmd/signalbox/discover/internal/traits"
-	"signalbox/edge/decode"
 )
 
 // One value may be older than its message: a power meter repeats a gas meter's reading from an hour ago, even if that
@@ -45,7 +44,7 @@ func (pass *Pass) setValueTime(drafts, having []*model.Draft, s model.Setting) e
 				model.Setting{Stream: s.Stream, Column: model.TimeColumn, Key: "from", Value: "received"})
 		}
 
-		c := model.Column{Column: decode.Column{Name: clock.Column, From: p.from, When: value.When, Type: "TIMESTAMP"},
+		c := model.Column{Name: clock.Column, From: p.from, When: value.When, Type: "TIMESTAMP",
 			Stats: p.stats, Split: true}
 		if p.column != nil {
 			c.When = p.column.When

@@ -140,7 +140,7 @@ func addLineColumns(s *model.Stream, b *column.Batch, tags map[string]bool) {
 		if at < 0 {
 			at = len(s.Columns)
 			s.Columns = append(s.Columns,
-				model.Column{Column: decode.Column{Name: f.Name, Type: strings.ToUpper(f.Type.String())},
+				model.Column{Name: f.Name, Type: strings.ToUpper(f.Type.String()),
 					Stats: &payload.Stats{}})
 		}
 

@@ -15,7 +15,7 @@ import (
 // NewColumn builds the column that reads a candidate field.
 func NewColumn(t *model.Draft, s model.Candidate, name string) model.Column {
 	s.Stats.ResolveSentinel()
-	c := model.Column{Column: decode.Column{Name: name, From: s.From, Type: s.Stats.ColumnType(name)}, Stats: s.Stats,
+	c := model.Column{Name: name, From: s.From, Type: s.Stats.ColumnType(name), Stats: s.Stats,
 		Key: s.Key || (vocab.KindName.MatchString(name) && !vocab.ValueAttribute.MatchString(name)), AsJSON: s.Text,
 		Split: s.Split, DisplayUnit: cmp.Or(s.Unit, s.Stats.Unit)}
 

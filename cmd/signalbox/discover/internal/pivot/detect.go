@@ -198,8 +198,8 @@ func splitKey(s *model.Stream, e *model.Readings) (by, redundant []int) {
 
 // cutColumn returns a column that extracts a pattern from the values of another.
 func cutColumn(whole *model.Column, names []string, pattern, name string) model.Column {
-	c := model.Column{Column: decode.Column{Name: name, From: fmt.Sprintf("part(%s, '%s')", whole.From, pattern),
-		Type: "STRING"}, Stats: &payload.Stats{}, InTopic: whole.InTopic}
+	c := model.Column{Name: name, From: fmt.Sprintf("part(%s, '%s')", whole.From, pattern),
+		Type: "STRING", Stats: &payload.Stats{}, InTopic: whole.InTopic}
 	cutter, _ := decode.NewCutter(pattern) // the pattern is valid, since it has exactly one placeholder
 	for _, name := range names {
 		text, _ := cutter.Cut(name)

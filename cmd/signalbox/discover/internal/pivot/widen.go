@@ -474,7 +474,7 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, so
 				v.Sentinel = long.Undivided(long.Stats.Sentinel)
 			}
 
-			c := model.Column{Column: decode.Column{When: m.When}, PivotOf: long}
+			c := model.Column{When: m.When, PivotOf: long}
 			candidate := model.Candidate{From: long.From, Names: []string{labels[n]}, Stats: v, Text: long.AsJSON}
 			if long.AsJSON {
 				simple := scalarStats(e, i, m.Rows) // only other names may have objects there

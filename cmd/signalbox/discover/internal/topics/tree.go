@@ -66,7 +66,7 @@ func (n *Node) append(k *Node) int {
 
 // union merges the subtrees of siblings into one variable level.
 func union(list []*Node) *Node {
-	out := &Node{Level: model.Level{Variable: true}}
+	out := &Node{Variable: true}
 	for _, n := range list {
 		out.UserSet = out.UserSet || n.UserSet
 		out.Name = cmp.Or(out.Name, n.Name)
