@@ -5,7 +5,7 @@ if command -v micromamba >/dev/null; then
   exec micromamba create --quiet --yes --prefix "$PWD/env" --override-channels --channel conda-forge "$@"
 fi
 # Debian has no conda client. rattler is the conda project's own, as a Python library.
-"$(dirname "$0")/venv.sh" py-rattler==0.28.0
+"$(dirname "$0")/venv.sh" py-rattler==0.30.2
 bin/python - "$@" <<'END'
 import asyncio
 import os

@@ -10,9 +10,9 @@ want() { command -v "$1" >/dev/null || need+=("$2"); }
 want_postgres() { ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1 || need+=(postgresql); }
 fetches=()
 fetch() { want flock util-linux; fetches+=("$*"); }
-jars() { want javac default-jdk-headless; want mvn maven; fetch "$@"; }
 npm_packages() { want node nodejs; want npm npm; fetch "$@"; }
 python_packages() { python3 -c "import ensurepip" 2>/dev/null || need+=(python3 python3-venv); fetch "$@"; }
+jars() { want javac default-jdk-headless; want mvn maven; python_packages java17.sh; fetch "$@"; }
 
 require() {
   local part
@@ -60,7 +60,11 @@ require() {
         python_packages spark/python.sh
         python_packages spark/lint.sh
         ;;
-      superset) want chromium chromium; python_packages superset/superset.sh ;;
+      superset)
+        want chromium chromium
+        /usr/bin/python3 -c "import ensurepip" 2>/dev/null || need+=(python3-venv)
+        python_packages superset/superset.sh
+        ;;
       upgrade) require mqtt; want_postgres; want chromium chromium; jars jars.sh cassandra ;;
       zeromq) /usr/bin/python3 -c 'import zmq' 2>/dev/null || need+=(python3-zmq) ;;
       *) echo "install.sh: there is no part \"$part\"; the parts are ${all[*]}" >&2; exit 2 ;;

@@ -3,6 +3,7 @@ package devservices
 import (
 	"bytes"
 	"encoding/json"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -17,7 +18,7 @@ func Spark(t testing.TB, queries []string, files ...string) (answers [][]string)
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := runPython(t, asked, append([]string{filepath.Join(scripts(t), "spark", "answers.py")}, files...)...)
+	text := runPython(t, []string{sparkJava(t)}, asked, append([]string{filepath.Join(scripts(t), "spark", "answers.py")}, files...)...)
 	for part := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n\n") {
 		answers = append(answers, strings.Split(strings.TrimSpace(part), "\n"))
 	}
@@ -27,13 +28,14 @@ func Spark(t testing.TB, queries []string, files ...string) (answers [][]string)
 // Python runs a program that has DuckDB and pandas, and returns what it prints.
 func Python(t testing.TB, program string, args ...string) string {
 	t.Helper()
-	return runPython(t, nil, append([]string{"-c", program}, args...)...)
+	return runPython(t, nil, nil, append([]string{"-c", program}, args...)...)
 }
 
-func runPython(t testing.TB, input []byte, args ...string) string {
+func runPython(t testing.TB, env []string, input []byte, args ...string) string {
 	t.Helper()
 	run := exec.CommandContext(t.Context(), fetch(t, "Python with Apache Spark, DuckDB and pandas", "spark/python.sh"), args...)
 	var complaints bytes.Buffer
+	run.Env = append(os.Environ(), env...)
 	run.Stdin = bytes.NewReader(input)
 	run.Stderr = &complaints
 	text, err := run.Output()
@@ -41,6 +43,12 @@ func runPython(t testing.TB, input []byte, args ...string) string {
 		t.Fatalf("%s: %v\n%s", args[0], err, complaints.String())
 	}
 	return string(text)
+}
+
+// sparkJava is the setting that gives Spark the Java whose formatting of numbers the engine follows.
+func sparkJava(t testing.TB) string {
+	t.Helper()
+	return "JAVA_HOME=" + fetch(t, "Java 17", "java17.sh")
 }
 
 // quickJVM suits processes that end before the best compiler pays.
@@ -54,7 +62,7 @@ func sparkCommand(t testing.TB, program string, args ...string) []string {
 	if len(homes) != 1 {
 		t.Fatalf("Spark is in %q", homes)
 	}
-	return append([]string{"env", "SPARK_HOME=" + homes[0], "PYSPARK_PYTHON=" + python, "SPARK_LOCAL_IP=127.0.0.1",
+	return append([]string{"env", sparkJava(t), "SPARK_HOME=" + homes[0], "PYSPARK_PYTHON=" + python, "SPARK_LOCAL_IP=127.0.0.1",
 		filepath.Join(homes[0], "bin", program)}, args...)
 }
 

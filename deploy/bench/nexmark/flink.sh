@@ -6,5 +6,7 @@ dev=$here/../../dev
 package=apache-flink-libraries==2.3.0
 environment=$("$dev/once.sh" flink $package "$dev/venv.sh" $package)
 
+JAVA_HOME=$("$dev/java17.sh")
+export JAVA_HOME
 BIN=${BIN:-$here/../../../bin} FLINK_LIB=$(echo "$environment"/lib/python*/site-packages/pyflink/lib) \
   exec "$("$dev/spark/python.sh")" -B "$here/flink.py" "$@"

@@ -30,7 +30,7 @@ prepare() {
   [ ! -f "$dir/more.yaml" ] || cat "$dir/more.yaml" >> "$dir/conf/cassandra.yaml"
   cp "$here/logback.xml" "$dir/conf/"
   jamm=$(ls "$lib"/jamm-*.jar)
-  java=(java "@$here/jvm17.options" "-Xms$heap" "-Xmx$heap" "-XX:MaxDirectMemorySize=128m"
+  java=("$("$here/../java17.sh")/bin/java" "@$here/jvm17.options" "-Xms$heap" "-Xmx$heap" "-XX:MaxDirectMemorySize=128m"
     "-javaagent:$jamm" "-Djava.io.tmpdir=$dir/tmp" "-Dcassandra.config=file://$dir/conf/cassandra.yaml"
     "-Dcassandra.storagedir=$dir" "-Dcassandra.logdir=$dir/logs" "-Dlogback.configurationFile=$dir/conf/logback.xml"
     ${JMX_PORT:+"-Dcassandra.jmx.local.port=$JMX_PORT"} "-Dcassandra-foreground=yes"

@@ -19,7 +19,7 @@ prepare() {
   lib=$("$here/../jars.sh" hbase)
   mkdir -p "$dir/conf" "$dir/tmp"
   sed -e "s#@DIR@#$dir#g;s#@ADDRESS@#$2#g;s#@ZOOKEEPER@#$3#" "$here/hbase-site.xml.in" > "$dir/conf/hbase-site.xml"
-  java=(java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:+ExitOnOutOfMemoryError -Xmx256m -Djava.net.preferIPv4Stack=true "-Dlog4j.configuration=file:$here/log4j.properties")
+  java=("$("$here/../java17.sh")/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:+ExitOnOutOfMemoryError -Xmx256m -Djava.net.preferIPv4Stack=true "-Dlog4j.configuration=file:$here/log4j.properties")
   local p
   for p in java.lang java.nio java.io java.util java.net java.util.concurrent sun.nio.ch jdk.internal.ref; do
     java+=(--add-opens "java.base/$p=ALL-UNNAMED")

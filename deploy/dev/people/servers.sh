@@ -3,7 +3,7 @@
 # ntfy where micromamba is there to install it. Quick when they are there.
 set -euo pipefail
 here=$(cd "$(dirname "$0")/.." && pwd)
-python=(matrix-synapse==1.163.2 aiosmtpd==1.4.6)
+python=(matrix-synapse==1.167.1 aiosmtpd==1.4.6)
 ntfy=ntfy==2.21.0
 conda=$(command -v micromamba || true)
 # shellcheck disable=SC2016

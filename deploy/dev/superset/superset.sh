@@ -5,7 +5,8 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 export SUPERSET_CONFIG_PATH=$here/superset_config.py FLASK_APP="superset.app:create_app()"
 install() {
-  "$here/../venv.sh" --no-deps -r "$here/requirements.txt"
+  # Superset needs a Python as old as Debian's.
+  PYTHON=/usr/bin/python3 "$here/../venv.sh" --no-deps -r "$here/requirements.txt"
   SUPERSET_HOME=$PWD bin/python "$here/prepare.py" >log 2>&1 || { tail -n 20 log >&2; exit 1; }
 }
 case ${1:-} in

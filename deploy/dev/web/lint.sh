@@ -3,9 +3,9 @@
 # Without a file it only installs the tools.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-packages=(eslint@9.39.5 @eslint/js@9.39.5 globals@16.5.0 typescript@5.9.3)
+packages=(eslint@10.17.0 @eslint/js@10.0.1 globals@17.16.0 typescript@7.1.2)
 modules=$("$here/../once.sh" jslint "${packages[*]}" \
   npm install --prefix . --loglevel error --no-audit --no-fund --ignore-scripts "${packages[@]}")/node_modules
 [ $# -gt 0 ] || exit 0
 NODE_PATH=$modules "$modules/.bin/eslint" --config "$here/eslint.config.cjs" --max-warnings 0 "$@"
-"$modules/.bin/tsc" --allowJs --noEmit --skipLibCheck --target es2024 --module es2022 "$@"
+"$modules/.bin/tsc" --allowJs --strict false --noEmit --skipLibCheck --target es2024 --module es2022 "$@"
