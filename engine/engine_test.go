@@ -102,7 +102,6 @@ func apply(t *testing.T, e *engine.Engine, in *engine.Input) *engine.Output {
 	return out
 }
 
-//go:fix inline
 func i64(v int64) *int64 { return new(v) }
 
 const second = int64(1_000_000)

@@ -18,9 +18,6 @@ var fuzzTypes = []column.Type{
 	{Kind: column.Map, Key: new(column.Of(column.String)), Elem: new(column.Of(column.BigInt))},
 }
 
-//go:fix inline
-func ptr(t column.Type) *column.Type { return new(t) }
-
 var fuzzTexts = []string{"", " ", "a", "Spark SQL", "12", "-1.5e3", "1e400", "NaN", "2024-02-30", "2024-02-29 12:00:00.5+02:00", "yyyy-MM-dd", "HH:mm:ss", "[", "(a+)+$", "$1", "%d %s %05.2f", "%",
 	"\xff\xfe", "äöü€😀", "{\"a\":[1,{\"b\":null}]}", "$.a[0]", "Europe/Helsinki", "YEAR", "hour", "99,999.99", "S999", "utf-8", "array<int>", "a INT", "POLYGON((0 0,1 0,1 1,0 0))", "MO", "\\", "+14:00", "INTERVAL '1' DAY", "9999999999999999999"}
 

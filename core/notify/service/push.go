@@ -27,10 +27,6 @@ const (
 // ntfyRequest follows docs.ntfy.sh/publish. If there is a picture, it is the body, and the text goes into a header.
 func ntfyRequest(s *ntfy.Service, m Message) (*request, error) {
 	c := s.Config
-	if c.DisableTLS {
-		c.Scheme = "http"
-	}
-
 	head := map[string]string{
 		"Title":    encodeHeader(m.Title),
 		"Priority": c.Priority.String(),
@@ -56,7 +52,7 @@ func ntfyRequest(s *ntfy.Service, m Message) (*request, error) {
 		head["Authorization"] = basicAuth(c.Username, c.Password)
 	}
 
-	r := &request{url: c.GetAPIURL(), headers: head, body: m.fit(m.Text, ntfyText, bytesOf), insecure: c.DisableTLSVerification}
+	r := &request{url: c.GetAPIURL(), headers: head, body: m.fit(m.Text, ntfyText, bytesOf), insecure: c.SkipTLSVerify}
 	if m.Picture != nil && len(m.Text) <= ntfyHeader {
 		head["Message"] = encodeHeader(strings.ReplaceAll(m.Text, "\n", `\n`))
 		head["Filename"] = pictureName
@@ -104,7 +100,7 @@ func gotifyRequest(u *url.URL, m Message) (*request, error) {
 		url:      scheme + c.Host + path + "/message",
 		headers:  map[string]string{"X-Gotify-Key": c.Token},
 		body:     body,
-		insecure: c.InsecureSkipVerify,
+		insecure: c.SkipTLSVerify,
 	}, nil
 }
 
