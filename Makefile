@@ -10,6 +10,8 @@ PREFIX  ?= /usr/local
 SHARE    = $(DESTDIR)$(PREFIX)/share/signalbox
 UNITS    = $(DESTDIR)$(PREFIX)/lib/systemd/system
 LDFLAGS := -s -w -X main.version=$(VERSION)
+# On x86, functions are aligned to 32 bytes, and the padding adds 1 % to the agent.
+EDGE_LDFLAGS = $(LDFLAGS)$(if $(filter amd64,$(or $(GOARCH),$(shell $(GO) env GOARCH))), -funcalign=16)
 # The linker discards DWARF, so the compiler need not write it.
 NO_DWARF := -gcflags=all=-dwarf=false
 COMPILE := -trimpath -buildvcs=false $(NO_DWARF)
@@ -23,7 +25,8 @@ help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build the four programs into bin/
-	@CGO_ENABLED=0 $(GO) build $(COMPILE) -ldflags '$(LDFLAGS)' -o $(BIN)/ $(BINS:%=./cmd/%)
+	@CGO_ENABLED=0 $(GO) build $(COMPILE) -ldflags '$(LDFLAGS)' -ldflags './cmd/signalbox-edge=$(EDGE_LDFLAGS)' \
+		-o $(BIN)/ $(BINS:%=./cmd/%)
 
 # sudo often has no Go in its path: then what make build has built is installed.
 install: $(if $(shell command -v $(GO)),build) install-files ## install programs, examples and docs under PREFIX (/usr/local)

@@ -90,6 +90,7 @@ func newCatalog(d *ddl.Catalog) *catalog {
 		scopes: sync.OnceValue(d.Scopes)}
 }
 
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func (c *catalog) find(name string) *relation { return c.byName[strings.ToLower(name)] }
 
 func (c *catalog) add(r *relation) {

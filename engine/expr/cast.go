@@ -58,6 +58,8 @@ func newCast(e Expr, t column.Type, try bool) Expr {
 }
 
 // castTo is newCast for a conversion whose failure is an error.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func castTo(e Expr, t column.Type) Expr { return newCast(e, t, false /* try */) }
 
 func (e *cast) String() string {

@@ -282,6 +282,8 @@ func Scans(n Node) iter.Seq[*Scan] {
 }
 
 // IsStreaming reports whether a plan reads a stream.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func IsStreaming(n Node) bool {
 	return Any(n, func(n Node) bool { s, ok := n.(*Scan); return ok && s.Stream })
 }

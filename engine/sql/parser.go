@@ -199,9 +199,12 @@ func (p *parser) skipStatement() {
 	}
 }
 
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func (p *parser) peek() *token { return &p.toks[p.i] }
 
 // ahead returns the token n places after the current one, or tEOF beyond the end.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func (p *parser) ahead(n int) *token {
 	return &p.toks[min(p.i+n, len(p.toks)-1)]
 }

@@ -38,6 +38,8 @@ type token struct {
 }
 
 // is reports whether the token is the unquoted word w (upper case), whatever its case.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func (t *token) is(w string) bool {
 	return t.kind == tWord && len(t.val) == len(w) && strings.EqualFold(t.val, w)
 }
@@ -46,6 +48,8 @@ func (t *token) is(w string) bool {
 func (t *token) isOneOf(set string) bool { return t.kind == tWord && inWordSet(set, t.val) }
 
 // op reports whether the token is the operator or punctuation o.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func (t *token) op(o string) bool { return t.kind == tOp && t.val == o }
 
 // isName reports whether the token can be a name.

@@ -2,6 +2,8 @@
 package lists
 
 // Map returns the result of f for each element. The result is never nil.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func Map[S, T any](list []S, f func(S) T) []T {
 	out := make([]T, len(list))
 	for i, x := range list {
