@@ -15,7 +15,9 @@ require (
 	github.com/chromedp/chromedp v0.25.0
 	github.com/coder/websocket v1.8.17
 	github.com/coreos/go-oidc/v3 v3.22.0
-	github.com/eclipse/paho.mqtt.golang v1.5.2
+	// 1.5.2 disconnects at a SUBACK code outside MQTT 3.1.1, such as idInUse in edge/source/mqtt. An agent whose session
+	// has waiting messages then never subscribes at some brokers, including the built-in one.
+	github.com/eclipse/paho.mqtt.golang v1.5.1
 	github.com/emicklei/proto v1.14.3
 	github.com/fxamacker/cbor/v2 v2.10.0
 	github.com/getkin/kin-openapi v0.154.0
