@@ -517,13 +517,25 @@ func (o *paneOp) adopt(n *plan.Aggregate, saved []Saved) { o.calls.adopt(o.node 
 func (o *paneOp) gathers() bool { return len(o.gathered.groupOf) > 0 }
 
 // openBefore reports whether a window that began before the event time t has rows, and is neither emitted nor given up.
+// Unlike paneStore.windows it writes nothing, because a job calls it while the status is being read.
 func (o *paneOp) openBefore(t int64) (open bool) {
 	// The span of a calendar period is its key, so convert t to a key.
 	if o.node.Computed && t != noMark {
 		t = o.node.Ends()(t)
 	}
-	o.panes.windows(o.panes.active, func(w window.Span, _ []*pane) {
-		open = open || (w.Start < t && w.End > max(o.log.emitted, o.log.lost))
-	})
+	isOpen := func(w window.Span) bool { return w.Start < t && w.End > max(o.log.emitted, o.log.lost) }
+
+	s := &o.panes
+	for _, pn := range s.active {
+		if !s.shared {
+			open = open || isOpen(pn.span)
+			continue
+		}
+		start := pn.span.Start - s.Size
+		for range s.PerWindow() {
+			start += s.Slide
+			open = open || isOpen(window.Span{Start: start, End: start + s.Size})
+		}
+	}
 	return open
 }
