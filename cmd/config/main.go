@@ -26,6 +26,8 @@ func Main(root *cobra.Command) { os.Exit(Run(root, os.Args[1:])) }
 
 // Run runs a program and returns its exit status.
 func Run(root *cobra.Command, args []string) int {
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages |", ".FlagUsages | plainSwitches |"))
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second ctrl-C ends the program at once
@@ -118,4 +120,10 @@ func Explained(c *cobra.Command, err error) string {
 		text += "\nUsage: " + c.UseLine()
 	}
 	return text + "\nTry: " + c.CommandPath() + " --help"
+}
+
+// pflag writes a switch as --yes[=true|false], which suggests that it needs a value. Spaces keep the columns aligned.
+func init() {
+	const values = "[=true|false]"
+	cobra.AddTemplateFunc("plainSwitches", strings.NewReplacer(values, strings.Repeat(" ", len(values))).Replace)
 }

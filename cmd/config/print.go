@@ -69,6 +69,9 @@ func oneLine(v reflect.Value) string {
 		return strconv.Quote(v.String())
 	case reflect.Slice:
 		for _, item := range v.Seq2() {
+			if item.CanInt() {
+				item = reflect.ValueOf(fmt.Sprint(item)) // scripts expect these in quotes
+			}
 			parts = append(parts, oneLine(item))
 		}
 		return "[" + strings.Join(parts, ", ") + "]"

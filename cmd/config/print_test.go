@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/spf13/cobra"
 )
 
 func TestPrintedSettingsLoadAgain(t *testing.T) {
@@ -18,6 +20,7 @@ func TestPrintedSettingsLoadAgain(t *testing.T) {
 		Sample  sample              `yaml:",inline"`
 		Sources []optional          `yaml:"sources"`
 		Factors map[string]*float64 `yaml:"factors"`
+		Codes   []int               `yaml:"codes"`
 	}
 
 	var want, got settings
@@ -25,6 +28,7 @@ func TestPrintedSettingsLoadAgain(t *testing.T) {
 peers: [a, "b, c"]
 labels: {"a: b": "#1"}
 factors: {half: 0.5, none: null}
+codes: [404, 409]
 sources:
   - {first_page: true, wait: 90s, name: "null", limit: 7}
   - {first_page: false, wait: 0s, name: "", limit: 0}
@@ -41,5 +45,14 @@ sources:
 	}
 	if plain := "factors: {half: 0.5, none: null}"; !strings.Contains(printed.String(), plain) {
 		t.Errorf("%s is missing from:\n%s", plain, &printed)
+	}
+}
+
+func TestHelpShowsSwitchesWithoutValues(t *testing.T) {
+	var help strings.Builder
+	c := Command("x", "", "X", &sample{}, func(*cobra.Command) error { return nil })
+	c.SetOut(&help)
+	if Run(c, []string{"--help"}) != 0 || !strings.Contains(help.String(), "--print-config  ") {
+		t.Errorf("the help is:\n%s", &help)
 	}
 }
