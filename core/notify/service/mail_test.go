@@ -60,7 +60,7 @@ func mailServer(t *testing.T, mood func(verb, text string) string) (address stri
 			go serve(c)
 		}
 	}()
-	return "smtp://" + l.Addr().String() + "/?from=box@example.com&to=boss%2Balerts@example.com&starttls=no&encryption=None&auth=None", mails
+	return "smtp://" + l.Addr().String() + "/?from=box@example.com&to=boss+alerts@example.com&starttls=no&encryption=None&auth=None", mails
 }
 
 // TestMail: RFC 5321 has answers for now and answers for good, and a server that takes no pictures gets the text.
