@@ -117,6 +117,16 @@ func TestATableNeverGuessesItsSeries(t *testing.T) {
 		t.Errorf("a new table: %v", err)
 	}
 
+	const declared = "CREATE STREAMING TABLE q AS SELECT circuit_sensor, counter_increase(kwh, time) AS used " +
+		"FROM (SELECT time, house, circuit AS circuit_sensor, kwh FROM STREAM s) GROUP BY 1"
+	p, err := newMeterSite(t, "", nil).Plan(ddl.Change{SQL: []ddl.File{{Text: declared}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warning := p.Step(ddl.KindStreaming, "q").Warning; warning != "" {
+		t.Errorf("the advised form has the warning %q", warning)
+	}
+
 	// One counter that is switched between two circuits is right as it is.
 	s := newMeterSite(t, table, func(o *engine.Options) { o.Level = feature.SeparateSeries.Level() - 1 })
 	s.Raise(engine.Level)

@@ -81,6 +81,9 @@ func (a *analyzer) withChannels(r *rel, from *plan.Scan, key []int, groups group
 				name, from.Table))
 		}
 		key = append(key, g)
+		if from.Stream {
+			continue // the name has said it, perhaps because the error above asked for that
+		}
 		a.notices = append(a.notices, fmt.Sprintf("Each %[1]s of a device counts as a series of its own, so totals are "+
 			"too high if a device returns to an earlier %[1]s. If it can, group by a subquery's %[1]s AS %[1]s_state; "+
 			"otherwise add %[1]s to the stream's key", name))
