@@ -49,8 +49,8 @@ func appendChildren(v reflect.Value, out *[]Node) {
 		if v.Type() == columnType {
 			return
 		}
-		for _, field := range v.Fields() {
-			appendChildren(field, out)
+		for i := range v.NumField() { // Fields would also build the description of each field
+			appendChildren(v.Field(i), out)
 		}
 	}
 }
