@@ -136,7 +136,7 @@ func TestPartsAddUpToTheWhole(t *testing.T) {
 					if rows[i].capacity = new(int64(i)*10 + r.Int63n(8)); r.Intn(5) == 0 {
 						rows[i].capacity = nil
 					} else if r.Intn(9) == 0 {
-						rows[i].capacity = new(r.Int63n(20)) // it began anew
+						rows[i].capacity = new(r.Int63n(20)) // the counter is reset
 					}
 				}
 				source := "STREAM bus WATERMARK time DELAY OF INTERVAL 3 HOURS "

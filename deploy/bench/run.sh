@@ -5,7 +5,7 @@
 #   deploy/bench/run.sh            everything, about 30 minutes on 2 cores
 #   deploy/bench/run.sh quick      the same with small inputs and single runs, about 8 minutes
 #   deploy/bench/run.sh engine | frames | replay | nexmark | history | results | cluster | load | uplink | edge     one part
-#   deploy/bench/run.sh flink      a node beside Apache Flink; is not part of everything
+#   deploy/bench/run.sh flink      a node beside Apache Flink, which runs only on request
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 GO=${GO:-go}
