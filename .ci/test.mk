@@ -20,6 +20,8 @@ SINGLE := ./core/recompute/matrix ./cmd/signalbox/discover/... ./edge/decode/...
 # The detector does not instrument these: they share nothing, and take up to five times as long under it.
 # None of them may use sync.Map, as modernc.org/sqlite does: the linker would keep that copy of its generic code for the
 # whole program, and the detector would report races in encoding/json. TestTheRaceDetectorSeesSyncMap checks that.
+# Nor may they call Go's size-specialized allocators, which do not tell the detector that memory has a new owner: it
+# would report a race with the previous one. DETECT turns those off, and TestTheRaceDetectorSeesAllocations checks that.
 ALONE := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory modernc.org/mathutil compress image regexp
 # Only these use Go's test cache. They start no process or server: TestCachedTestsStartNothing checks that.
 CACHED = $(call but,./engine/... $(STEPS) $(SINGLE) ./simulator/oracle/... ./internal/... ./cmd/signalbox/replay,\
@@ -38,7 +40,8 @@ RACED   = $(if $(call has,race),$(call but,$(SHARED),$(STEPS) $(SINGLE)))
 RESULTS := $(abspath $(BIN))/test-results
 REPORT   = $(BIN)/testreport $(RESULTS) $@
 FRESH   := -count=1 -p $(JOBS) -parallel $(JOBS) -artifacts -outputdir $(RESULTS)
-DETECT  := GOGC=300 CGO_ENABLED=1 GOFLAGS='-trimpath $(NO_DWARF)' GORACE='atexit_sleep_ms=100 suppressions="$(CURDIR)/.ci/races.txt"'
+DETECT  := GOGC=300 CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc GOFLAGS='-trimpath $(NO_DWARF)' \
+	GORACE='atexit_sleep_ms=100 suppressions="$(CURDIR)/.ci/races.txt"'
 RACE    := -race $(ALONE:%=-gcflags='%/...=-race=false -dwarf=false')
 # $(call tests,ENVIRONMENT,PACKAGES,FLAGS)
 tests = $(if $(strip $(2)),$(1) SIGNALBOX_PARTS='$(PARTS)' SIGNALBOX_BIN='$(abspath $(BIN))' \

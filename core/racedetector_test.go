@@ -1,6 +1,8 @@
 package core_test
 
 import (
+	"bytes"
+	"compress/zlib"
 	"runtime"
 	"sync"
 	"testing"
@@ -26,3 +28,31 @@ func TestTheRaceDetectorSeesSyncMap(t *testing.T) {
 		runtime.Gosched()
 	}
 }
+
+// Two goroutines that share nothing use the same memory, one after the other. The race detector reports them if a
+// package that is compiled without it allocates behind its back; see ALONE in .ci/test.mk.
+func TestTheRaceDetectorSeesAllocations(t *testing.T) {
+	const objects = 2000
+	var done sync.WaitGroup
+	defer done.Wait()
+
+	done.Go(func() {
+		for range objects {
+			garbage = &[10]*int{} // the size of zlib's reader
+			for i := range garbage {
+				garbage[i] = new(i)
+			}
+		}
+	})
+	for i := range objects {
+		if i%200 == 0 {
+			runtime.GC()
+		}
+		if _, err := zlib.NewReader(bytes.NewReader([]byte("no header"))); err != zlib.ErrHeader {
+			t.Fatalf("got %v, want %v", err, zlib.ErrHeader)
+		}
+	}
+}
+
+// garbage makes objects escape to the heap.
+var garbage *[10]*int
