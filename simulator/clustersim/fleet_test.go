@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/api"
 	"signalbox/simulator/load/local"
 )
 
@@ -136,17 +135,7 @@ func (s *sim) tunnel(b bus) { s.goOffline(b) }
 // night takes all buses offline. The watermark then only keeps pace with the clock, so it must first have caught up with
 // the last readings. In a large fleet, that takes until the next review of the agents.
 func (s *sim) night(bus) {
-	s.await("the watermark of door", func() error {
-		st, err := s.status(s.nodes[0])
-		isRecent := func(x api.StreamStatus) bool {
-			low, err := time.Parse(time.RFC3339, x.LowWater)
-			return x.Stream == "door" && err == nil && low.After(s.model.hour.Add(-30*time.Minute))
-		}
-		if err == nil && !slices.ContainsFunc(st.Streams, isRecent) {
-			err = fmt.Errorf("the streams are %+v", st.Streams)
-		}
-		return err
-	})
+	s.awaitWatermark(s.nodes[0], "door", s.model.hour.Add(-30*time.Minute))
 	s.goOffline(s.buses...)
 }
 

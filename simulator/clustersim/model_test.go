@@ -194,6 +194,16 @@ func (m *model) expectTable(t *table) expectation {
 	return x
 }
 
+// lastEnd is the end of a table's newest closed window, or zero if it has none.
+func (m *model) lastEnd(t *table) (last time.Time) {
+	for g := range t.sums {
+		if g.end.After(last) && !g.end.After(m.hour) {
+			last = g.end
+		}
+	}
+	return last
+}
+
 func (m *model) expectTables() []expectation {
 	all := append(m.expectFleet(), m.boardings.expect()...)
 	for _, t := range m.tables {

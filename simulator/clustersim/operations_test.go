@@ -137,6 +137,17 @@ func (s *sim) request(via *node, dryRun bool) (answer *catalog.Answer) {
 
 func (s *sim) apply(via *node) { s.request(via, false) }
 
+// backfill applies a new or edited table, which must have its rows when apply returns. It first waits for the watermark
+// to pass the table's ended windows: readings carry the start of the hour, so the agents take them for a late feed, and
+// their frontiers trail the clock.
+func (s *sim) backfill(via *node, t *table) {
+	if end := s.model.lastEnd(t); !end.IsZero() {
+		s.awaitWatermark(via, "meter", end)
+	}
+	s.apply(via)
+	s.verifyAnswer(via, 0, s.model.expectTable(t))
+}
+
 // edit changes the filter of a table, and sometimes its window, which backfills it.
 func (s *sim) edit(via *node) {
 	t := pick(s, s.model.tables)
@@ -151,8 +162,7 @@ func (s *sim) edit(via *node) {
 		s.t.Fatalf("the plan reports a loss: %v, want %v: %+v", loses, !loses, plan)
 	}
 	s.model.backfill(t)
-	s.apply(via)
-	s.verifyAnswer(via, 0, s.model.expectTable(t))
+	s.backfill(via, t)
 }
 
 func (s *sim) newTable() {
@@ -160,8 +170,7 @@ func (s *sim) newTable() {
 	t := &table{name: fmt.Sprint("added", len(s.model.tables)), window: time.Hour, perDevice: s.rand.IntN(2) == 0}
 	s.note("add %s via %s", t.name, via.name)
 	s.model.declare(t)
-	s.apply(via)
-	s.verifyAnswer(via, 0, s.model.expectTable(t))
+	s.backfill(via, t)
 }
 
 // removable picks a device other than the anchor from the keys of a map.

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"signalbox/core/api"
 	"signalbox/engine"
@@ -93,6 +94,21 @@ func (s *sim) awaitDelivered() (index uint64) {
 		})
 	}
 	return index
+}
+
+// awaitWatermark waits until a node's watermark of a stream has reached a time.
+func (s *sim) awaitWatermark(n *node, stream string, at time.Time) {
+	reached := func(x api.StreamStatus) bool {
+		low, err := time.Parse(time.RFC3339, x.LowWater)
+		return x.Stream == stream && err == nil && !low.Before(at)
+	}
+	s.await("the watermark of "+stream, func() error {
+		st, err := s.status(n)
+		if err == nil && !slices.ContainsFunc(st.Streams, reached) {
+			err = fmt.Errorf("the streams are %+v", st.Streams)
+		}
+		return err
+	})
 }
 
 func (s *sim) query(n *node, query string) (rows []string, index uint64, err error) {
