@@ -259,7 +259,8 @@ func (q *batcher) sealParts(lane wire.Lane, parts []part) int {
 
 	b.Received = receiveTime(b.Received, q.clock.stamp(time.Now()), list)
 	// Other records may stay unsealed if this batch is backlog, or takes only some of the tail.
-	b.Frontiers, _ = q.certify(nil, lane == wire.Backlog || n < len(q.tail.parts), session.Silence{})
+	frontiers, _ := q.certify(nil, lane == wire.Backlog || n < len(q.tail.parts), session.Silence{})
+	b.Frontiers = session.FitBatch(frontiers, list)
 
 	if !q.sealBatch(b, &spool.Sealed{Readings: rows, Consumes: consumes}, nil) {
 		return 0

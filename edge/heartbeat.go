@@ -3,6 +3,7 @@ package edge
 import (
 	"time"
 
+	"signalbox/edge/session"
 	"signalbox/edge/wire"
 )
 
@@ -91,7 +92,7 @@ func (a *Agent) heartbeat() {
 	hb := &wire.Heartbeat{Epoch: a.sender.session.Epoch(), Sent: a.spool.State().NextSeq - 1,
 		Received: a.intake.received, Rejected: a.intake.rejected, Dropped: dropped,
 		Spool: uint8(min(100, 100*st.Bytes/a.cfg.Spool.QuotaBytes)), Clocks: a.intake.decoder.Clocks()}
-	hb.Frontiers, hb.Others = a.batcher.certify(nil, true, a.intake.silence(time.Now()))
+	hb.Frontiers, hb.Others = session.FitHeartbeat(a.batcher.certify(nil, true, a.intake.silence(time.Now())))
 	hb.Live, hb.Backlog = a.batcher.queues(&st)
 	if since := a.health.noSourceSince; hb.Backlog.Readings == 0 && !since.IsZero() {
 		hb.Backlog = wire.NoSource(a.clock.stamp(since))

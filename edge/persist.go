@@ -127,8 +127,8 @@ func (in *intake) sealGroup(g *group) bool {
 	in.beginWrite(g)
 	s := &spool.Sealed{Readings: g.part.rows, Positions: in.positions(g.msgs), Receipts: in.receipts(g.msgs)}
 
-	body := wire.Batch{Lane: wire.Live, Received: g.part.received, Frames: fs}
-	body.Frontiers, _ = in.batcher.certify(g, false, session.Silence{})
+	frontiers, _ := in.batcher.certify(g, false, session.Silence{})
+	body := wire.Batch{Lane: wire.Live, Received: g.part.received, Frames: fs, Frontiers: session.FitBatch(frontiers, g.batches)}
 	return in.batcher.sealBatch(body, s, func() {
 		in.durable(s.Body, s.Readings)
 		in.finishGroup(g)

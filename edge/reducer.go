@@ -424,7 +424,7 @@ func (r *reducer) withTables(list []wire.Frontier, limit int64) []wire.Frontier 
 		f.LowWater = min(f.LowWater, limit)
 		if i := slices.IndexFunc(list, func(x wire.Frontier) bool { return x.Stream == f.Stream }); i >= 0 {
 			list[i].LowWater = min(list[i].LowWater, f.LowWater)
-		} else if len(list) < wire.MaxFrontiers {
+		} else {
 			list = append(list, f)
 		}
 	}

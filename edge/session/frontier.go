@@ -1,15 +1,17 @@
 package session
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sort"
 
 	"signalbox/edge/wire"
+	"signalbox/engine/column"
 )
 
 // MaxStreams bounds the streams whose frontiers are kept. Further streams certify nothing, see Frontiers.Beyond.
-const MaxStreams = wire.MaxFrontiers
+const MaxStreams = wire.MaxStreams
 
 // Frontiers keeps the newest event time of each stream. From those, the agent certifies up to which time it has sent
 // everything (see wire.Frontier). Times are ns.
@@ -111,8 +113,34 @@ func (f *Frontiers) Certify(unsent int64, some bool, s Silence) (list []wire.Fro
 		list[i] = wire.Frontier{Stream: x.stream, MaxTime: x.newest, LowWater: min(low, unsent)}
 	}
 
-	if len(f.list) < MaxStreams {
+	if f.Beyond == "" {
 		others = min(quiet, unsent)
 	}
 	return list, others
+}
+
+// FitBatch returns the frontiers that a batch carries: all of them if they fit, and otherwise those of its own streams.
+// The core thus learns of each stream with its first readings.
+func FitBatch(list []wire.Frontier, readings []*column.Batch) []wire.Frontier {
+	if len(list) <= wire.MaxFrontiers {
+		return list
+	}
+
+	own := map[string]bool{}
+	for _, b := range readings {
+		own[b.Schema.Name] = true
+	}
+	list = slices.DeleteFunc(list, func(f wire.Frontier) bool { return !own[f.Stream] })
+	return list[:min(len(list), wire.MaxFrontiers)]
+}
+
+// FitHeartbeat returns the frontiers that a heartbeat carries, and the low-water mark of the streams that it does not
+// name. If not all fit, it names the slowest, so that they do not hold that mark back.
+func FitHeartbeat(list []wire.Frontier, others int64) ([]wire.Frontier, int64) {
+	if len(list) <= wire.MaxFrontiers {
+		return list, others
+	}
+
+	slices.SortStableFunc(list, func(a, b wire.Frontier) int { return cmp.Compare(a.LowWater, b.LowWater) })
+	return list[:wire.MaxFrontiers], min(others, list[wire.MaxFrontiers].LowWater)
 }

@@ -37,6 +37,9 @@ const GapRestored = "restored"
 // batchVersion is the format version of a batch body.
 const batchVersion = 1
 
+// MaxStreams bounds the streams whose frontiers an agent or a cluster keeps. One message names at most MaxFrontiers.
+const MaxStreams = 1024
+
 // Bounds of a batch body beside those in wire.go.
 const (
 	MaxFrontiers  = MaxFramesPerBatch // frontiers in a batch or a heartbeat

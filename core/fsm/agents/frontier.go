@@ -160,8 +160,8 @@ func (t *Tracker) takeFrontiers(c Clock, a *agent, claims []wire.Frontier, readi
 	}
 }
 
-// advanceUnnamed advances the streams that a heartbeat does not name. The agent has had no reading of them since it
-// started, and has forgotten that it ever sent them.
+// advanceUnnamed advances the streams that a heartbeat does not name. The agent has more streams than a heartbeat can
+// name, or it has had no reading of them since it started.
 func (t *Tracker) advanceUnnamed(c Clock, a *agent, hb *wire.Heartbeat) {
 	if hb.Others == 0 {
 		return

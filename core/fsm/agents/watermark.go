@@ -8,6 +8,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/internal/feature"
 )
@@ -21,7 +22,7 @@ const (
 	// effect.
 	reviewInterval = second / 4
 	// maxStreams bounds the streams that agents can add.
-	maxStreams = 1024
+	maxStreams = wire.MaxStreams
 	// nobody is the ordinal that means "no agent".
 	nobody = -1
 )

@@ -84,7 +84,7 @@ func (dr *drafter) drafts(all []*model.Group) []*model.Draft {
 	return out
 }
 
-// MaxStreams is the most streams that discover generates. It stays below the 256 streams that an agent certifies. Only
+// MaxStreams is the most streams that discover generates. It stays below the 256 streams that one message certifies. Only
 // a broker shared by unrelated applications has more kinds of messages.
 const MaxStreams = 200
 
