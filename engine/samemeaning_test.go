@@ -209,10 +209,13 @@ func TestATableWithoutAWatermarkTakesLateReadings(t *testing.T) {
 
 // The reference has room for all groups, and keeps them for ever.
 func TestPeriodsCloseWithoutAWatermark(t *testing.T) {
+	const union = "(SELECT time, kwh FROM STREAM s UNION ALL SELECT time, 2 * kwh FROM STREAM s WHERE kwh > 9)"
 	for _, query := range []string{
 		"SELECT date_trunc('HOUR', time) AS hour, house, sum(kwh) AS kwh FROM STREAM s GROUP BY 1, 2",
 		"SELECT window.start AS hour, sum(kwh) AS kwh FROM STREAM s GROUP BY window(time, '1 hour') HAVING sum(kwh) < 300",
 		"SELECT hour, count(*) AS n FROM (SELECT time_bucket(INTERVAL 1 HOUR, time) AS hour FROM STREAM s) GROUP BY ALL",
+		"SELECT date_trunc('HOUR', time) AS hour, sum(kwh) AS kwh FROM " + union + " GROUP BY 1",
+		"SELECT window.start AS hour, sum(kwh) AS kwh FROM " + union + " GROUP BY window(time, '1 hour')",
 	} {
 		script := "CREATE STREAMING TABLE x AS " + query
 		s := newMeterSite(t, script, func(o *engine.Options) { o.MaxKeys = 50 })

@@ -73,7 +73,7 @@ func (a *analyzer) watermark(r *rel, sc scope, w *sql.Watermark) *rel {
 }
 
 // withClosingPeriods returns written, the plan of q, unless that keeps a group for every period for ever. Such a query is
-// planned again so that its periods close, if necessary as if its stream had a WATERMARK without a delay. It stays in
+// planned again so that its periods close, if necessary as if its streams had a WATERMARK without a delay. It stays in
 // update mode, and so emits the same rows, provided that late readings revise them.
 func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Query {
 	applies := written != nil && a.opt.Revises != nil && a.declared().Has(feature.ImpliedWatermarks)
@@ -103,10 +103,9 @@ func mayKeepPeriods(root plan.Node) bool {
 	return plan.KeptForEver(root, 0) != "" || slices.ContainsFunc(plan.Aggregates(root), keepsParts)
 }
 
-// canClosePeriods reports whether a query in update mode aggregates one stream, and needs no group again after its
-// period has ended.
+// canClosePeriods reports whether a query in update mode aggregates a stream or a union of streams, and needs no group
+// again after its period has ended.
 func canClosePeriods(q *plan.Query) bool {
-	streams := 0
 	for n := range plan.All(q.Root) {
 		switch n := n.(type) {
 		case *plan.Recompute:
@@ -117,15 +116,17 @@ func canClosePeriods(q *plan.Query) bool {
 			if n.Fades {
 				return false
 			}
+		case *plan.Join:
+			if plan.IsStreaming(n.Left) && plan.IsStreaming(n.Right) {
+				return false
+			}
 		case *plan.Scan:
 			if n.Stream && (n.Live || n.Out.Time < 0) {
 				return false
-			} else if n.Stream {
-				streams++
 			}
 		}
 	}
-	return q.Mode == plan.Update && streams == 1
+	return q.Mode == plan.Update && plan.IsStreaming(q.Root)
 }
 
 func impliedWatermark(n *plan.Scan, pos sql.Pos) *sql.Watermark {

@@ -105,9 +105,8 @@ func KeptForEver(root Node, ttl int64) string {
 
 		// Look for a key that is computed from the event time alone and keeps taking new values.
 		for _, k := range n.Keys {
-			from, made, _ := Origin(n.Input, k)
-			scan, ok := from.(*Scan)
-			if !ok || scan.Out.Time < 0 || !slices.Equal(expr.Columns(nil, made), []int{scan.Out.Time}) || expr.Repeats(made) {
+			made := overScanTime(n.Input, k)
+			if made == nil || expr.Repeats(made) {
 				continue
 			}
 
@@ -120,6 +119,24 @@ func KeptForEver(root Node, ttl int64) string {
 		}
 	}
 	return ""
+}
+
+// overScanTime rewrites an expression over the output of n as one over the event time of a scan. It returns nil if the
+// expression depends on anything else. Of a union, the first branch that gives a result counts.
+func overScanTime(n Node, e expr.Expr) expr.Expr {
+	switch from, made, _ := Origin(n, e); from := from.(type) {
+	case *Scan:
+		if from.Out.Time >= 0 && slices.Equal(expr.Columns(nil, made), []int{from.Out.Time}) {
+			return made
+		}
+	case *Union:
+		for _, branch := range from.Branches {
+			if below := overScanTime(branch, made); below != nil {
+				return below
+			}
+		}
+	}
+	return nil
 }
 
 func latenessText(us int64) string {
