@@ -614,6 +614,7 @@ func (n *Node) attach(p *parts, was string) {
 
 	p.catalog = &catalog.Catalog{State: p.machine, Submit: p.proposer, Sinks: n.sinks.List(),
 		Level: p.machine.Level, Node: n.cfg.NodeID, Log: n.log}
+	p.catalog.BuiltInRules = health.Rules
 	p.catalog.DeclareBuiltIn = func(ctx context.Context) error { return health.Declare(ctx, p.machine, p.catalog) }
 	p.catalog.Agents = p.machine.AgentNames
 	n.attachPoller(p)

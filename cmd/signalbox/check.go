@@ -206,7 +206,8 @@ func warnOfEarlyEnds(w io.Writer, eng *engine.Engine) {
 	}
 }
 
-// warnOfReceivers reports matchers on labels that no alert has. Receivers that are checked without their rules pass.
+// warnOfReceivers reports matchers that no alert meets, or whose label no alert has. Receivers that are checked without
+// their rules pass.
 func warnOfReceivers(w io.Writer, eng *engine.Engine) {
 	if len(eng.Rules()) == 0 {
 		return
@@ -214,7 +215,10 @@ func warnOfReceivers(w io.Writer, eng *engine.Engine) {
 
 	rules := append(eng.Rules(), health.Rules()...)
 	for _, d := range eng.Documents(ddl.KindReceiver) {
-		if warning := notify.MatchWarning(d, rules); warning != "" {
+		match := notify.Match(d)
+		if problem := match.Unmet(rules); problem != "" {
+			fmt.Fprintf(w, "warning: receiver %s: %s. apply refuses it, unless the cluster has a matching rule\n", d.Name, problem)
+		} else if warning := match.Warning(rules); warning != "" {
 			fmt.Fprintf(w, "warning: receiver %s: %s\n", d.Name, warning)
 		}
 	}

@@ -32,6 +32,7 @@ import (
 	"signalbox/core/memory"
 	"signalbox/core/recompute"
 	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
@@ -90,6 +91,8 @@ type Catalog struct {
 	// DeclareBuiltIn declares $health unless it exists. If it is nil, a rule over $health has to wait until the leader
 	// declares it.
 	DeclareBuiltIn func(context.Context) error
+	// BuiltInRules lists the rules that the cluster declares by itself. It may be nil.
+	BuiltInRules func() []alert.Rule
 	// Agents lists the agents that are not retired. If it is nil, a plan does not say which agents it affects.
 	Agents func() []string
 	// HasCondition reports whether a condition, which is a problem that status reports, names a device. It may be nil.
@@ -367,9 +370,11 @@ func (c *Catalog) describeEffects(ctx context.Context, p *engine.Plan, b *backfi
 	}
 }
 
-// checkPlan runs the checks that the engine cannot make: of agent configurations, dashboards, sources and endpoints.
+// checkPlan runs the checks that the engine cannot make: of agent configurations, dashboards, sources, endpoints and
+// receivers.
 func (c *Catalog) checkPlan(p *engine.Plan) error {
-	return errors.Join(checkFleet(p), checkPageFunctions(p), c.checkSources(p), c.checkEndpoints(p), c.checkPayloads(p))
+	return errors.Join(checkFleet(p), checkPageFunctions(p), c.checkSources(p), c.checkEndpoints(p), c.checkPayloads(p),
+		c.checkMatches(p))
 }
 
 // prepareJoins has all nodes build the static sides of large joins before the change is committed, while ingestion

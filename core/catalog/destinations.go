@@ -11,7 +11,6 @@ import (
 	"signalbox/core/notify"
 	"signalbox/core/recompute"
 	"signalbox/engine"
-	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/internal/lists"
@@ -78,14 +77,11 @@ func warnOfExpiringTotals(p *engine.Plan) {
 // warnOfTopics checks the MQTT topics of receivers against the rules, if either change. An unknown placeholder is only
 // a warning: its rule may come with a later apply, and alerts are still sent meanwhile.
 func warnOfTopics(p *engine.Plan) {
-	changesAlerts := func(s ddl.Step) bool {
-		return (s.Kind == ddl.KindAlert || s.Kind == ddl.KindReceiver) && s.Effect != ddl.Unchanged
-	}
-	if !slices.ContainsFunc(p.Steps, changesAlerts) {
+	if !changesAlerts(p) {
 		return
 	}
 
-	rules := lists.Map(p.Next.Rules, func(r *ddl.Rule) alert.Rule { return r.Rule })
+	rules := rulesOf(p.Next)
 	for _, d := range p.Next.Documents {
 		if d.Kind != ddl.KindReceiver {
 			continue

@@ -5,12 +5,11 @@ import (
 	"signalbox/engine/ddl"
 )
 
-// MatchWarning returns a warning if a receiver matches on labels that the alerts of the rules never have, and ""
-// otherwise.
-func MatchWarning(d ddl.Document, rules []alert.Rule) string {
+// Match returns the matchers of a receiver. It returns none if the receiver is invalid.
+func Match(d ddl.Document) alert.Matchers {
 	r, err := parse(d)
-	if err != nil || len(r.match) == 0 {
-		return ""
+	if err != nil {
+		return nil
 	}
-	return r.match.Warning(rules)
+	return r.match
 }

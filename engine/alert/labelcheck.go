@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,29 @@ func (ms Matchers) selects(r *Rule) bool {
 		names := (m.Name == RuleLabel || m.Name == GroupLabel) && !slices.Contains(own, m.Name)
 		return names && !Matchers{m}.Match(r.Group, r.Name, nil)
 	})
+}
+
+// mayMatch reports whether some alert of a rule could satisfy the matchers. Only the values of by columns and of
+// templates are unknown.
+func (ms Matchers) mayMatch(r *Rule) bool {
+	varies := map[string]bool{}
+	for _, column := range r.By {
+		varies[LabelName(column)] = true
+	}
+	for _, l := range r.Labels {
+		varies[l.Name] = strings.Contains(l.Value, "{{")
+	}
+
+	fixed := slices.DeleteFunc(slices.Clone(ms), func(m Matcher) bool { return varies[m.Name] })
+	return fixed.Match(r.Group, r.Name, r.Labels)
+}
+
+// Unmet explains why no alert of the rules can satisfy the matchers. It returns "" if one can.
+func (ms Matchers) Unmet(rules []Rule) string {
+	if slices.ContainsFunc(rules, func(r Rule) bool { return ms.mayMatch(&r) }) {
+		return ""
+	}
+	return cmp.Or(ms.Warning(rules), fmt.Sprintf("no rule has labels that match %s", ms))
 }
 
 // Warning describes the matchers that refer to a label which none of the selected rules has, or says that no rule is

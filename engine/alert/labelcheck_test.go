@@ -26,3 +26,28 @@ func TestWarningNamesTheLabelsThatAlertsHave(t *testing.T) {
 		}
 	}
 }
+
+func TestUnmetNeedsOneRuleForAllMatchers(t *testing.T) {
+	rules := []alert.Rule{
+		{Group: "g", Name: "Full", By: []string{"b.bus"}, Labels: []alert.Label{{Name: "severity", Value: "page"}}},
+		{Group: "h", Name: "Slow", By: []string{"route"}, Labels: []alert.Label{{Name: "depot", Value: "{{ $labels.route }}"}}},
+	}
+	for match, want := range map[string]string{
+		"bus=b1 severity=~page|critical": "",
+		"route=5 depot=north":            "",
+		"shop!=north":                    "",
+		"severity!=page":                 "",
+		"shop=north":                     "no label shop",
+		"severity=paeg":                  `no rule has labels that match severity="paeg"`,
+		"bus=b1 route=5":                 "no rule has labels",
+		"alertname=Ful":                  "no rule matches",
+	} {
+		ms, err := alert.ParseMatchers(strings.Fields(match)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := ms.Unmet(rules); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: %q", match, got)
+		}
+	}
+}

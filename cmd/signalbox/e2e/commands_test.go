@@ -94,7 +94,7 @@ func TestCommandAndAlertTopics(t *testing.T) {
 		SELECT room, max_by(co2, time) AS co2 FROM STREAM air GROUP BY room;`
 	alerts := regexp.MustCompile(`url: .*`).ReplaceAllLiteralString(manualBlock(t, "outputs.md", "## Alert topics", "retain"),
 		fmt.Sprintf("url: mqtts://127.0.0.1:%d%s&client_id=displays", secure, query))
-	alerts += fmt.Sprintf("  - {name: web, url: %q, topic: web, match: [alertname=None]}\n", webSocket+query)
+	alerts += fmt.Sprintf("  - {name: web, url: %q, topic: web, match: [room=none]}\n", webSocket+query)
 	c.apply(c.write("air.sql", tables), c.write("air.yaml", alerts))
 	c.agent("rooms", webSocket, fmt.Sprintf("mqtt: {%s}\nmappings: [{topic: in}]\nlinger: 0s\n", login))
 	devices := watch(t, broker.URL, "devices", "#")
