@@ -318,8 +318,10 @@ func (w *writer) title(list []*change) string {
 		return "No data: " + text
 	case foundLate:
 		return "Late: " + text
-	case isOver, cameWent:
+	case isOver:
 		return "Over: " + text
+	case cameWent:
+		return "Came and went: " + text
 	}
 	if !slices.ContainsFunc(list, func(n *change) bool { return n.unconfirmedSince() == 0 }) {
 		return "Unconfirmed: " + text

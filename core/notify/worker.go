@@ -100,6 +100,8 @@ type worker struct {
 	takeoverTime time.Time
 	// toldFiring has the IDs of the alerts that the receiver may know to be firing.
 	toldFiring map[string]bool
+	// formerMatch is the match of the worker that an edit of the receiver has replaced by this one, if any.
+	formerMatch alert.Matchers
 	// held has the alerts that wait for their escalation, by ID. See escalate.go.
 	held map[string]heldAlert
 	// varying marks the rules, by group and name, whose incidents can change their severity.
@@ -156,6 +158,12 @@ func (n *Notifier) start(ctx context.Context, t target, r *receiver, stopped []*
 			w.read = c.UpTo
 			w.acked = c.UpTo
 			w.sentUpTo = c.UpTo
+		}
+	}
+
+	for _, old := range stopped {
+		if old.doc.Name == t.doc.Name {
+			w.formerMatch = old.r.match
 		}
 	}
 
@@ -243,7 +251,7 @@ func (w *worker) readTransitions(now time.Time) error {
 	} else if w.lastOrder == 0 {
 		// An earlier leader has not sent the alerts that began during the current quiet hours.
 		w.takeoverTime = w.r.quietSince(now)
-		w.inferSent()
+		w.inferSent(now)
 		defer func() { w.takeoverTime = time.Time{} }()
 	}
 
@@ -329,6 +337,9 @@ func (w *worker) takeLive(t alert.Transition) {
 	if w.changes[key] == nil {
 		w.lastOrder++
 		w.changes[key] = &change{key: key, order: w.lastOrder, was: t.From, since: t.At, mayBeSent: !w.takeoverTime.IsZero()}
+		if t.To.On() {
+			w.noteUnannounced(w.changes[key], t.ID, t.Episode)
+		}
 	}
 
 	// These calls have an effect only while the transitions that an earlier leader has left are read.
@@ -338,6 +349,18 @@ func (w *worker) takeLive(t alert.Transition) {
 	if t.To.On() && w.r.match.Match(t.Group, t.Rule, t.Labels) {
 		w.changes[key].opened = &t
 	}
+}
+
+// noteUnannounced corrects a new change of an alert that was already firing, if the receiver has not been told so. That
+// is the case for a new receiver, at an escalation, after a silence, and if a changed label matches only now. Should the
+// alert end before the change is sent, the receiver is told that it came and went, instead of only that it is over.
+func (w *worker) noteUnannounced(n *change, id string, episode int64) {
+	if !n.was.On() || w.toldFiring[id] || n.mayBeSent || w.r.getsEveryTransition() {
+		return
+	}
+	n.was = alert.Inactive
+	n.since = episode
+	n.fired = true
 }
 
 // wants reports whether a change has anything to report to this receiver.
@@ -370,9 +393,9 @@ func (w *worker) begin(now time.Time) {
 	}
 }
 
-// inferSent infers which of the active alerts an earlier leader may have sent. With escalation, an alert that was
-// acknowledged in time is held instead.
-func (w *worker) inferSent() {
+// inferSent infers which of the active alerts an earlier leader or worker may have sent. With escalation, an alert that
+// was acknowledged in time is held instead. Alerts that an edit has added to the match are announced.
+func (w *worker) inferSent(now time.Time) {
 	// A lastOrder other than 0 tells readTransitions that this has been done.
 	w.lastOrder = 1
 	w.varying = map[[2]string]bool{}
@@ -388,8 +411,21 @@ func (w *worker) inferSent() {
 			w.holdActive(&a, heldAlert{acked: true, mayBeSent: true})
 			continue
 		}
-		w.assumeSent(a.State, a.ID, a.Group, a.Rule, a.Labels, a.Episode)
+
+		switch {
+		case !w.matchesSinceEdit(&a):
+			w.assumeSent(a.State, a.ID, a.Group, a.Rule, a.Labels, a.Episode)
+		case w.r.after > 0:
+			w.holdActive(&a, heldAlert{})
+		default:
+			w.queueState(a, now)
+		}
 	}
+}
+
+// matchesSinceEdit reports whether a firing alert is new to the receiver, because only the edited match selects it.
+func (w *worker) matchesSinceEdit(a *alert.Active) bool {
+	return a.State.On() && w.r.match.Match(a.Group, a.Rule, a.Labels) && !w.formerMatch.Match(a.Group, a.Rule, a.Labels)
 }
 
 // assumeSent records that the receiver may know of an alert, if an earlier leader could have sent it. That is so if the
@@ -432,6 +468,7 @@ func (w *worker) queueState(a alert.Active, now time.Time) {
 	if a.State.On() {
 		n.opened = new(n.Transition)
 	}
+	w.noteUnannounced(n, a.ID, a.Episode)
 	w.markUpdated(n, now)
 }
 
