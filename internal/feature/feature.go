@@ -391,4 +391,10 @@ const (
 	AddedAggregates
 	// SealedWindows keeps forgotten windows closed when an edit raises allowed_lateness.
 	SealedWindows
+	// AlertReplays corrects an alert after late readings by running its state machine over the key's readings again.
+	AlertReplays
+	// AlertSources lets a rule follow the rows of its table: their retraction, their filter and the end of their window.
+	AlertSources
+	// AlertDefaults judges a rule without by per device, and turns notify_late and include_overdue on by default.
+	AlertDefaults
 )
