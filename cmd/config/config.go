@@ -10,7 +10,7 @@
 //   - default:"v" is the key's default, and help:"…" describes the key and the reason for its default.
 //   - secret:"true" marks a value that may be given as file:PATH or env:NAME, and is never shown. In a secret map, each
 //     value is a secret.
-//   - reload:"true" keeps a secret in the form file:PATH, so that its user can read the file again.
+//   - reload:"true" keeps a secret in the form file:PATH or ${file:PATH}, so that package secretfile can read it again.
 //   - file:"true" marks a file name, which may be relative to the configuration file.
 //   - given:"Field", on a uint64, names a bool in the same struct that says whether any source has set the key.
 package config
@@ -225,15 +225,16 @@ func resolveFiles(v reflect.Value, folder string) error {
 
 // resolveSecrets replaces the references in a string, or in the values of a map.
 func resolveSecrets(k key, folder string) error {
+	reloads := k.field.Tag.Get("reload") == "true"
 	resolve := func(path, ref string) (string, error) {
 		text, err := secret(ref, folder)
 		if err == nil && text == ref && k.value.Kind() == reflect.Map {
-			text, err = embeddedSecrets(ref, folder)
+			text, err = embeddedSecrets(ref, folder, reloads)
 		}
 		if err != nil {
 			return "", errcode.Errorf(errcode.Invalid, "config key %s: %w", path, err)
 		}
-		if file, ok := strings.CutPrefix(ref, "file:"); ok && k.field.Tag.Get("reload") == "true" {
+		if file, ok := strings.CutPrefix(ref, "file:"); ok && reloads {
 			return "file:" + beside(folder, file), nil
 		}
 		return text, nil
@@ -258,11 +259,16 @@ func resolveSecrets(k key, folder string) error {
 
 var embedded = regexp.MustCompile(`\$\{((?:file|env):[^}]+)\}`)
 
-// embeddedSecrets replaces the references within a value such as "Bearer ${env:TOKEN}", as receivers write them.
-func embeddedSecrets(value, folder string) (text string, err error) {
+// embeddedSecrets replaces the references within a value such as "Bearer ${env:TOKEN}", as receivers write them. With
+// keepsFiles, it only checks the references to files.
+func embeddedSecrets(value, folder string, keepsFiles bool) (text string, err error) {
 	text = embedded.ReplaceAllStringFunc(value, func(match string) string {
-		resolved, failure := secret(embedded.FindStringSubmatch(match)[1], folder)
+		ref := embedded.FindStringSubmatch(match)[1]
+		resolved, failure := secret(ref, folder)
 		err = cmp.Or(err, failure)
+		if file, ok := strings.CutPrefix(ref, "file:"); ok && keepsFiles {
+			return "${file:" + beside(folder, file) + "}"
+		}
 		return resolved
 	})
 	return text, err

@@ -13,7 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -21,7 +20,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/static/values"
 	"signalbox/internal/certs"
-	"signalbox/internal/textfile"
+	"signalbox/internal/secretfile"
 	"signalbox/internal/zone"
 )
 
@@ -147,10 +146,10 @@ type driver interface {
 
 // driver validates the config and returns its driver. Each call reads the secrets and the certificates again.
 func (c Config) driver() (_ driver, err error) {
-	if c.URL, err = readSecret(c.URL); err != nil {
+	if c.URL, err = secretfile.Read(c.URL); err != nil {
 		return nil, fmt.Errorf("url: %w", err)
 	}
-	if c.Password, err = readSecret(c.Password); err != nil {
+	if c.Password, err = secretfile.Read(c.Password); err != nil {
 		return nil, fmt.Errorf("password: %w", err)
 	}
 	if _, _, err := c.conventions(); err != nil {
@@ -193,16 +192,6 @@ func (c *Config) conventions() (values.Notation, *time.Location, error) {
 		return notation, nil, fmt.Errorf("time_zone %q is not known; write a name such as Europe/Vienna", c.TimeZone)
 	}
 	return notation, location, nil
-}
-
-// readSecret returns the content of the file for a value of the form file:PATH, and otherwise the value itself.
-func readSecret(value string) (string, error) {
-	path, isFile := strings.CutPrefix(value, "file:")
-	if !isFile {
-		return value, nil
-	}
-	text, err := textfile.ReadFile(os.ReadFile, path)
-	return strings.TrimRight(string(text), "\n"), err
 }
 
 func (c *Config) timeout() time.Duration { return cmp.Or(c.Timeout, defaultTimeout) }

@@ -19,6 +19,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/internal/conceal"
 	"signalbox/internal/httpcall"
+	"signalbox/internal/secretfile"
 )
 
 const (
@@ -69,7 +70,7 @@ var headerName = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
 func readHeaders(configured map[string]string) (http.Header, error) {
 	headers := http.Header{}
 	for _, name := range slices.Sorted(maps.Keys(configured)) {
-		value, err := readSecret(configured[name])
+		value, err := secretfile.ReadHeader(configured[name])
 		switch {
 		case !headerName.MatchString(name):
 			return nil, errors.New("headers: a name has a space or a colon; write headers: {X-API-Key: env:NAME}")
