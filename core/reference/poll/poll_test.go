@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -98,5 +99,31 @@ func TestAResultThatWasSetAsideIsNotProposedAgain(t *testing.T) {
 		if c.passes && (proposed[0].Notes == nil || proposed[0].Notes.SetAsideBytes != 0) {
 			t.Errorf("%s: later polls stay blocked", c.what)
 		}
+	}
+}
+
+func TestARowThatSlipsBetweenPagesIsNotDeleted(t *testing.T) {
+	// Each read deletes the first row between its two pages, so that the first row of page 2 moves to page 1.
+	rows := []string{"0", "1", "2", "3", "4", "5", "6"}
+	erp := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		page := rows[3:]
+		if r.URL.Path != "/2" {
+			w.Header().Set("Link", "</2>; rel=next")
+			page = rows[:3]
+			rows = rows[1:]
+		}
+		fmt.Fprint(w, "id\n", strings.Join(page, "\n"))
+	}))
+	defer erp.Close()
+
+	table := numbered(t, 8)
+	reader := newReader(rowsource.Sources{{Name: "erp", URL: erp.URL}}, table)
+	var unlimited *memory.Watch
+	result, command, err := (&reading{table: table, stored: table, claim: unlimited.Claim(true)}).changes(t.Context(), &reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := result.Rows.Cols[0].I64; command.Counts.Deleted != 1 || len(got) != 7 || slices.Contains(got, 7) {
+		t.Errorf("%+v, and the rows %v", command.Counts, got)
 	}
 }

@@ -54,6 +54,49 @@ func Edited(ctx context.Context, sources rowsource.Sources, edited, stored *keye
 	return result, err
 }
 
+// changes reads the source, and returns the command that makes the table equal to it, or nil if it already is.
+//
+// A row that moves to an earlier page during a read is missed. So after a read of several pages, a row is deleted only if
+// a second read lacks it too.
+func (r *reading) changes(ctx context.Context, reader *rowsource.Reader) (Result, *keyed.Command, error) {
+	t := r.table
+	result, err := r.read(ctx, reader)
+	if err != nil {
+		return result, nil, err
+	}
+	command, err := t.Diff(result.Rows, result.Notes)
+	if err != nil || command == nil || command.Counts.Deleted == 0 || !reader.Found.IsPaged {
+		return result, command, err
+	}
+
+	inFirst := storedAmong(t, result.Rows)
+	reader.Request.Confirms = true
+	result, err = r.read(ctx, reader)
+	reader.Request.Confirms = false
+	if err != nil {
+		return result, nil, err
+	}
+
+	for i, inSecond := range storedAmong(t, result.Rows) {
+		if inFirst[i] && !inSecond {
+			result.Rows.AppendRow(t.Rows().Row(i)...)
+		}
+	}
+	command, err = t.Diff(result.Rows, result.Notes)
+	return result, command, err
+}
+
+// storedAmong reports for each row of a table whether rows has its key.
+func storedAmong(t *keyed.State, rows *column.Batch) []bool {
+	found := make([]bool, t.Len)
+	for i := range rows.Len {
+		if at, exists := t.Find(rows.Row(i)); exists {
+			found[at] = true
+		}
+	}
+	return found
+}
+
 func (r *reading) read(ctx context.Context, reader *rowsource.Reader) (Result, error) {
 	notes := r.table.Notes
 	request := &reader.Request

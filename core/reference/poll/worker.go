@@ -128,15 +128,14 @@ func (w *worker) poll(ctx context.Context, t *keyed.State) (done Outcome, err er
 	isStored := false
 	defer func() { claim.Release(isStored) }()
 
-	result, err := (&reading{table: t, stored: t, claim: claim, isWhole: !t.Loaded}).read(ctx, &w.reader)
+	result, command, err := (&reading{table: t, stored: t, claim: claim, isWhole: !t.Loaded}).changes(ctx, &w.reader)
 	if err != nil {
 		return done, err
 	}
 
 	done = Outcome{Rows: result.Rows.Len, Advice: result.Notes.Advice}
-	command, err := t.Diff(result.Rows, result.Notes)
-	if err != nil || command == nil {
-		return done, err
+	if command == nil {
+		return done, nil
 	}
 	done.Counts = command.Counts
 

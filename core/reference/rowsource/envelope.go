@@ -22,7 +22,13 @@ var (
 	totalFields = []string{"count", "total", "totalcount", "totalresults", "totalitems", "totalelements", "totalrows",
 		"totalsize"}
 	nextFields = []string{"next", "nextlink", "nexturl", "nextpage", "nextpageurl", "nextpageuri", "nextrecordsurl",
-		"nextcursor", "nexttoken", "nextpagetoken", "continuationtoken", "hasnext", "hasnextpage", "hasmore", "morerecords"}
+		"nextcursor", "nexttoken", "nextpagetoken", "continuationtoken", "hasnext", "hasnextpage", "hasmore", "morerecords",
+		"truncated", "istruncated", "exceededtransferlimit"}
+	// lastFields are false on each page but the last.
+	lastFields      = []string{"last", "islast", "lastpage", "islastpage"}
+	pageCountFields = []string{"totalpages", "pagecount", "numpages", "lastpage", "pages"}
+	// incompleteFields are true if the server has given up on some rows.
+	incompleteFields = []string{"incompleteresults", "incomplete", "partial", "ispartial", "timedout"}
 	// pagingObjects are the nested objects that may contain such fields.
 	pagingObjects = []string{"links", "meta", "pagination", "paging", "metadata", "responsemetadata", "info",
 		"page", "pageinfo", "view"}
@@ -31,9 +37,9 @@ var (
 var separators = strings.NewReplacer("_", "", "-", "")
 
 // plainName normalizes the name of a field: it converts it to lower case, and removes _, - and any namespace, as in
-// odata.nextLink, @iot.count and hydra:next.
+// @nextLink, @iot.count and hydra:next.
 func plainName(field string) string {
-	name := field[strings.LastIndexAny(field, ".:")+1:]
+	name := field[strings.LastIndexAny(field, "@.:")+1:]
 	return strings.ToLower(separators.Replace(name))
 }
 
@@ -114,7 +120,7 @@ func (e envelope) unwrap(path string) (p *page, err error) {
 // maxPagingDepth is deep enough to reach meta.pagination.total.
 const maxPagingDepth = 2
 
-// readPaging records the total and the next page in p. depth is how many pagingObjects enclose e.
+// readPaging records in p what e says about other pages. depth is how many pagingObjects enclose e.
 func (e envelope) readPaging(p *page, depth int) {
 	for _, field := range e.fields() {
 		name := plainName(field)
@@ -131,17 +137,45 @@ func (e envelope) readPaging(p *page, depth int) {
 				p.statesNoRows = true
 			}
 		}
+		if slices.Contains(pageCountFields, name) {
+			pages, _ := strconv.Atoi(strings.Trim(string(e[field]), `"`))
+			p.pages = max(p.pages, pages)
+		}
+		if slices.Contains(incompleteFields, name) && string(e[field]) == "true" {
+			p.incomplete = field
+		}
+		if field == "@context" || field == "@odata.context" {
+			var context string
+			if json.Unmarshal(e[field], &context) == nil && strings.Contains(context, "$metadata") { // JSON-LD has @context too
+				p.base = context
+			}
+		}
+
 		if !namesNextPage(name, e[field]) {
 			continue
 		}
-
-		var text string
-		if json.Unmarshal(e[field], &text) == nil && isURL(text) {
-			p.next = text
+		if link := linkIn(name, e[field]); link != "" {
+			p.next = link
 		} else {
-			p.announced = field
+			p.announced = "the field " + field
 		}
 	}
+}
+
+// linkIn returns the URL in a field that names the next page, or "" if it has a cursor or a flag. name is its plainName.
+func linkIn(name string, value json.RawMessage) string {
+	var object struct{ Href string } // as in HAL and JSON:API
+	if json.Unmarshal(value, &object) == nil {
+		return object.Href
+	}
+
+	var text string
+	_ = json.Unmarshal(value, &text) // any other form has no URL
+	isCursor := strings.HasSuffix(name, "cursor") || strings.HasSuffix(name, "token") || name == "offset"
+	if name == "nextlink" || strings.Contains(text, "://") || (isURL(text) && !isCursor) {
+		return text
+	}
+	return ""
 }
 
 // plainOffset matches a JSON number, and a string with an integer or a time zone such as +01:00.
@@ -149,6 +183,9 @@ var plainOffset = regexp.MustCompile(`^(-?[\d.]+|"[+-]?\d+(:\d\d)*")$`)
 
 // namesNextPage reports whether a field says that another page follows. name is its plainName.
 func namesNextPage(name string, value json.RawMessage) bool {
+	if slices.Contains(lastFields, name) {
+		return string(value) == "false"
+	}
 	if slices.Contains([]string{"null", "false", "0", `""`}, string(value)) {
 		return false
 	}
@@ -168,7 +205,7 @@ func (e envelope) readFeaturePaging(p *page) {
 	var properties envelope
 	_ = json.Unmarshal(e["properties"], &properties) // any other form has no such flag
 	if string(e[flag]) == "true" || string(properties[flag]) == "true" {
-		p.announced = flag
+		p.announced = "the field " + flag
 	}
 }
 

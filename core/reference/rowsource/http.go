@@ -127,6 +127,8 @@ func (d *httpDriver) fetch(ctx context.Context, r Request) (*column.Batch, error
 		return nil, err
 	}
 
+	r.found.IsPaged = len(pages) > 1
+
 	// Some servers answer a wrong key with status 200 and a text that repeats the request.
 	rows, err := readPages(pages, r)
 	return rows, d.secrets().InQuotes(err)
@@ -243,10 +245,10 @@ func statusError(resp *http.Response) error {
 	}
 
 	if pause, _ := httpcall.RetryAfterHeader(resp.Header, maxRetryAfter); pause > 0 {
-		return &Refusal{error: fmt.Errorf("%w, and asks for a pause (Retry-After)", err), RetryAfter: pause}
+		return &Refusal{error: fmt.Errorf("%w, and asks for a pause (Retry-After)", err), RetryAfter: pause, isRateLimit: true}
 	}
 	if status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusTooManyRequests {
-		return &Refusal{error: err}
+		return &Refusal{error: err, isRateLimit: status == http.StatusTooManyRequests}
 	}
 	return err
 }

@@ -12,6 +12,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+
+	"signalbox/internal/routine"
 )
 
 // MaxPages bounds the pages of one poll.
@@ -37,9 +40,15 @@ type page struct {
 	total int    // the rows of all pages, as the server states them; 0 if it does not
 	// statesNoRows distinguishes a stated total of 0 from a missing total.
 	statesNoRows bool
-	// announced is the name of a field of the body that says that a page follows, but has no URL. It is "" if there is
-	// no such field.
+	// announced names a field or a header that says that a page follows, but has no URL. It is "" if there is
+	// none.
 	announced string
+	// base is the context URL of OData, against which a relative next is resolved. It is "" if there is none.
+	base string
+	// pages is the number of pages, as the server states it; 0 if it does not.
+	pages int
+	// incomplete is the name of a field of the body that says that rows are left out of every page, or "".
+	incomplete string
 	// mayBeCut says that the server has named a range of rows, and no total.
 	mayBeCut bool
 }
@@ -66,7 +75,7 @@ func (d *httpDriver) fetchPages(ctx context.Context, r Request) (pages []*page, 
 		}
 
 		var p *page
-		p, u, err = d.fetchPage(ctx, u, r)
+		p, u, err = d.fetchPageWithinLimit(ctx, u, r, len(pages) > 0 || r.Confirms)
 		if err != nil && len(pages) > 0 {
 			return nil, fmt.Errorf("page %d: %w; %s", len(pages)+1, err, onlyFirstPage)
 		}
@@ -79,6 +88,22 @@ func (d *httpDriver) fetchPages(ctx context.Context, r Request) (pages []*page, 
 		}
 	}
 	return pages, nil
+}
+
+// fetchPageWithinLimit is fetchPage. With mayPause, it waits for a rate limit, because a poll that began again would
+// reach the same limit.
+func (d *httpDriver) fetchPageWithinLimit(ctx context.Context, u *url.URL, r Request, mayPause bool) (*page, *url.URL, error) {
+	backoff := routine.Backoff{First: time.Second, Max: time.Minute}
+	for {
+		p, next, err := d.fetchPage(ctx, u, r)
+		refusal, isRefused := errors.AsType[*Refusal](err)
+		if !isRefused || !refusal.isRateLimit || !mayPause {
+			return p, next, err
+		}
+		if !r.clock.pause(ctx, max(refusal.RetryAfter, backoff.Next())) {
+			return nil, nil, fmt.Errorf("%w, and a poll waits for at most %s (MaxPaused)", err, MaxPaused)
+		}
+	}
 }
 
 // isRepeating reports whether the last maxSamePages pages all have the same text.
@@ -130,14 +155,16 @@ func (d *httpDriver) fetchPage(ctx context.Context, u *url.URL, r Request) (*pag
 		return nil, nil, err
 	}
 
-	p.readHeaders(resp.header)
-
+	p.readHeaders(resp)
+	if p.incomplete != "" {
+		return nil, nil, fmt.Errorf("the field %s says that the server has left rows out", p.incomplete)
+	}
 	if d.config.FirstPage {
 		return p.asWholeTable(), nil, nil
 	}
 
 	if p.next == "" && p.announced != "" {
-		return nil, nil, fmt.Errorf("the field %s announces a next page, but has no URL; ask for larger pages in url, "+
+		return nil, nil, fmt.Errorf("%s announces a next page, but has no URL; ask for larger pages in url, "+
 			"or %s. %s", p.announced, onlyFirstPage, followedPaging)
 	}
 	if p.next == "" {
@@ -146,7 +173,11 @@ func (d *httpDriver) fetchPage(ctx context.Context, u *url.URL, r Request) (*pag
 
 	escaped := strings.ReplaceAll(p.next, " ", "%20") // net/url leaves spaces in a query
 
-	next, err := resp.url.Parse(escaped)
+	base, err := resp.url.Parse(p.base)
+	if err != nil {
+		base = resp.url
+	}
+	next, err := base.Parse(escaped)
 	if err != nil { // err is dropped because it quotes the URL
 		return nil, nil, errors.New("the link to the next page is not a valid URL")
 	}
@@ -157,13 +188,26 @@ func (d *httpDriver) fetchPage(ctx context.Context, u *url.URL, r Request) (*pag
 	return p, next, nil
 }
 
-// totalHeaders are where APIs state the number of all rows.
-var totalHeaders = []string{"X-Total", "X-Total-Count", "X-WP-Total"}
+// These are the headers in which APIs state the number of all rows, and of all pages.
+var (
+	totalHeaders     = []string{"X-Total", "X-Total-Count", "X-WP-Total"}
+	pageCountHeaders = []string{"X-Total-Pages", "X-WP-TotalPages"}
+)
 
 // readHeaders adds what the headers of the page's response say about the other pages.
-func (p *page) readHeaders(h http.Header) {
-	if link := nextLink(h); link != "" {
+func (p *page) readHeaders(resp *response) {
+	h := resp.header
+	if link := nextLink(h, resp.url); link != "" {
 		p.next = link
+		p.base = ""
+	}
+	if h.Get("X-Next-Page") != "" {
+		p.announced = "the header X-Next-Page"
+	}
+
+	for _, name := range pageCountHeaders {
+		pages, _ := strconv.Atoi(strings.TrimSpace(h.Get(name)))
+		p.pages = max(p.pages, pages)
 	}
 
 	for _, name := range totalHeaders {
@@ -202,32 +246,42 @@ var (
 	parameter = regexp.MustCompile(`;\s*([\w*-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^;\s]*))`)
 )
 
-// nextLink returns the URL with the relation next, or "".
-func nextLink(h http.Header) string {
+// nextLink returns the URL with the relation next, or "". As RFC 8288 says, only the first rel of a link counts, and a
+// link whose anchor is another resource than the page says nothing about the page.
+func nextLink(h http.Header, page *url.URL) string {
 	for _, l := range link.FindAllStringSubmatch(strings.Join(h.Values("Link"), ","), -1) {
-		for _, p := range parameter.FindAllStringSubmatch(l[2], -1) {
-			name := p[1]
-			value := p[2] + p[3] // at most one of them is not empty
-			relations := " " + strings.ToLower(value) + " "
-			if strings.EqualFold(name, "rel") && strings.Contains(relations, " next ") {
-				return l[1]
-			}
+		first := map[string]string{}
+		for _, p := range slices.Backward(parameter.FindAllStringSubmatch(l[2], -1)) {
+			first[strings.ToLower(p[1])] = p[2] + p[3] // at most one of them is not empty
+		}
+
+		anchor, err := page.Parse(first["anchor"])
+		isOfPage := err == nil && sameOrigin(anchor, page) && anchor.RequestURI() == page.RequestURI() && anchor.Fragment == page.Fragment
+		if isOfPage && slices.Contains(strings.Fields(strings.ToLower(first["rel"])), "next") {
+			return l[1]
 		}
 	}
 	return ""
 }
 
-// checkTotal returns an error if there are fewer rows than any page has stated. It uses the highest total: if the total
+// checkTotal returns an error if there are fewer rows or pages than any page has stated. It uses the highest total: if the total
 // drops from one page to the next, rows may have moved to a page that was already read.
 func checkTotal(pages []*page, rows int, r Request) error {
 	total := 0
+	count := 0
 	for _, p := range pages {
 		total = max(total, p.total)
+		count = max(count, p.pages)
 	}
 
 	if total > rows {
 		return fmt.Errorf("the server states a total of %d rows, but has sent %d; ask for larger pages in url, or %s. %s",
 			total, rows, onlyFirstPage, followedPaging)
+	}
+
+	if count > len(pages) {
+		return fmt.Errorf("the server states %d pages, but has linked to only %d; ask for larger pages in url, or %s. %s",
+			count, len(pages), onlyFirstPage, followedPaging)
 	}
 
 	if last := pages[len(pages)-1]; last.mayBeCut && total == 0 {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/deploy/dev/bubble"
 	"signalbox/engine/column"
 )
 
@@ -109,6 +110,19 @@ func TestHTTPReadsTheWholeAnswerOrFails(t *testing.T) {
 		{first: `{"@odata.nextLink": "/2?$filter=n gt 0", "value": ` + a + `}`, second: `{"value": ` + b + `}`, want: both},
 		{first: `{"pagination": {"hasNextPage": true}, "data": ` + a + `}`, rows: "data", want: "error: hasNextPage announces"},
 		{first: `{"response_metadata": {"next_cursor": "x"}, "data": ` + a + `}`, rows: "data", want: "error: first_page"},
+		{first: `{"@context": "$metadata#t", "@count": 2, "@nextLink": "@/2", "value": ` + a + `}`, second: `{"value": ` + b + `}`, want: both},
+		{first: `{"@count": 2, "value": ` + a + `}`, want: "error: total of 2"},
+		{first: `{"@odata.context": "@/v4/$metadata#t", "@odata.nextLink": "2", "value": ` + a + `}`, want: "a|1|c|3"},
+		{first: `{"_links": {"next": {"href": "@/2"}}, "data": ` + a + `}`, second: `{"data": ` + b + `}`, rows: "data", want: both},
+		{first: `{"incomplete_results": true, "total_count": 1, "data": ` + a + `}`, rows: "data", want: "error: has left rows out"},
+		{first: `{"incomplete_results": false, "truncated": false, "last": true, "total_pages": 1, "data": ` + a + `}`, rows: "data", want: "a|1"},
+		{first: `{"truncated": true, "data": ` + a + `}`, rows: "data", want: "error: truncated announces"},
+		{first: `{"last": false, "data": ` + a + `}`, rows: "data", want: "error: last announces"},
+		{first: `{"meta": {"total_pages": 2}, "data": ` + a + `}`, rows: "data", want: "error: states 2 pages"},
+		{first: "X-Total-Pages: 2\n\n" + a, want: "error: states 2 pages"},
+		{first: `{"next_cursor": "/2", "data": ` + a + `}`, second: `{"data": []}`, rows: "data", want: "error: next_cursor announces"},
+		{first: "Link: </2>; rel=next; anchor=\"/other\"\n\n" + a, second: b, want: "a|1"},
+		{first: "Link: </2>; rel=prev; rel=next\n\n" + a, second: b, want: "a|1"},
 		{first: features(`"links": [{"rel": "next", "href": "@/2"}],`, a), second: features("", b), want: both},
 		{first: features(`"links": [{"rel": "next", "href": "@/2"}],`, a), second: `{"type": "FeatureCollection", "features": []}`,
 			want: "a|1"},
@@ -122,7 +136,8 @@ func TestHTTPReadsTheWholeAnswerOrFails(t *testing.T) {
 		{first: "Content-Type: text/csv; charset=ISO-8859-1\n\nid,n\nMüller,1", want: "Müller|1"},
 		{first: "Content-Type: text/csv\n\nid,n\nM\xfcller,1", want: "error: charset=windows-1252"},
 	} {
-		server := servePages(t, map[string]string{"/?key=s3cret": c.first, "/2": c.second, "/2?$filter=n%20gt%200": c.second})
+		server := servePages(t, map[string]string{"/?key=s3cret": c.first, "/2": c.second, "/2?$filter=n%20gt%200": c.second,
+			"/v4/2": `{"value": [{"id": "c", "n": 3}]}`})
 		r := newReader(t, Config{URL: server + "/?key=s3cret", Rows: c.rows}, "id string, n bigint", "")
 		expect(t, r, c.want)
 		if r.Found.Advice != nil {
@@ -334,5 +349,30 @@ func TestFurtherPagesGetTheLoginAfterAnUpgradeToHTTPS(t *testing.T) {
 		if got := req.Header.Get("Authorization") + " " + req.Header.Get("Key"); got != want {
 			t.Errorf("%s gets %q", page, got)
 		}
+	}
+}
+
+func TestARateLimitPausesAPollBeyondItsTimeout(t *testing.T) {
+	for retryAfter, want := range map[string]string{"": "1|2|3", "600": "1|2|3", "7200": "error: MaxPaused"} {
+		bubble.Test(t, func(t *testing.T) {
+			var next time.Time
+			server := httptest.NewTestServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if time.Now().Before(next) {
+					w.Header().Set("Retry-After", retryAfter)
+					w.WriteHeader(http.StatusTooManyRequests)
+					return
+				}
+
+				next = time.Now().Add(10 * time.Minute)
+				page := int(r.URL.Path[1] - '0')
+				if page < 3 {
+					w.Header().Set("Link", fmt.Sprintf("</%d>; rel=next", page+1))
+				}
+				fmt.Fprintf(w, `[{"id": "%d"}]`, page)
+			}))
+
+			dial := server.Client().Transport.(*http.Transport).DialContext
+			expect(t, newReader(t, Config{URL: "http://127.0.0.1/1", Dial: dial}, "id string", ""), want)
+		})
 	}
 }

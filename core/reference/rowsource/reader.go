@@ -33,16 +33,23 @@ type Request struct {
 	// in the instant, and the poll gives advice instead of failing.
 	AnyInstantIsDate bool
 
+	// Confirms is set for a read that checks the one before it. It waits for a rate limit even on its first page.
+	Confirms bool
+
 	// Fetch sets these fields. declared and zone come from Config.conventions.
 	declared values.Notation
 	zone     *time.Location // nil if the source declares none
 	found    *Findings
+	clock    *clock
 }
 
 // Findings are what a successful poll has found in addition to the rows.
 type Findings struct {
 	Notations []values.Notation // by column; nil if the source has typed values
 	Advice    []string          // sentences, which are the same for each poll with the same cause
+	// IsPaged is set if the rows came in several HTTP responses. A row may then be missing because it has moved from one
+	// page to another meanwhile.
+	IsPaged bool
 }
 
 func (f *Findings) advise(text string) {
@@ -54,7 +61,8 @@ func (f *Findings) advise(text string) {
 // Refusal is the error of a source that should not be asked again soon: it has refused the login, or is overloaded.
 type Refusal struct {
 	error
-	RetryAfter time.Duration // 0 if the source has not said how long to wait
+	RetryAfter  time.Duration // 0 if the source has not said how long to wait
+	isRateLimit bool          // the source has answered 429, or has said how long to wait
 }
 
 func (r *Request) hold(textBytes int, read *column.Batch, rows int) error {
@@ -105,9 +113,9 @@ func (r *Reader) Fetch(ctx context.Context) (rows *column.Batch, err error) {
 	request.found = &r.Found
 
 	timeout := config.timeout()
-	deadline := time.Now().Add(timeout)
-	ctx, cancel := context.WithDeadline(ctx, deadline)
+	clock, ctx, cancel := startClock(ctx, timeout)
 	defer cancel()
+	request.clock = clock
 	rows, err = d.fetch(ctx, request)
 	if _, isCassandra := d.(*cassandraDriver); isCassandra && err == nil {
 		r.session = d
@@ -118,7 +126,7 @@ func (r *Reader) Fetch(ctx context.Context) (rows *column.Batch, err error) {
 	if _, refused := errors.AsType[*cqlclient.LoginError](err); refused {
 		return nil, &Refusal{error: err}
 	}
-	if err != nil && !time.Now().Before(deadline) {
+	if err != nil && clock.isOver() {
 		return nil, fmt.Errorf("no complete result within %s; check the server, or raise the source's timeout", timeout)
 	}
 	return rows, err

@@ -173,6 +173,7 @@ func TestHTTPTimesNeedAZone(t *testing.T) {
 		{"timestamp", "2027-03-04T12:00:00.5", "error: has no time zone"},
 		{"timestamp", "04.03.2027 12:00", "error: has no time zone"},
 		{"timestamp", "2027-03-04", "error: has no time zone"},
+		{"ntz", "2027-03-04T05:00:00Z", "error: give the source a time_zone"},
 		{"ntz", "04.03.2027 12:00", "2027-03-04T12:00:00.000000"},
 	} {
 		expect(t, newReader(t, Config{URL: server.URL + "?due=" + url.QueryEscape(c[1])}, "due "+c[0], ""), c[2])

@@ -58,6 +58,11 @@ func (r *Request) convertHTTPTime(f column.Field, text string) (string, error) {
 		if _, ok := parseInstant(text); ok {
 			return "", fmt.Errorf("%q has no time zone; let the server send one, or %s", text, declareWithoutZone)
 		}
+	case kind == column.TimestampNTZ && !lacksZone(text):
+		if _, ok := parseInstant(text); ok {
+			return "", fmt.Errorf("%q is an instant, whose wall time depends on the time zone; give the source a time_zone, "+
+				"such as Europe/Vienna, or declare the column TIMESTAMP", text)
+		}
 	case kind == column.Date && r.AnyInstantIsDate:
 		r.found.advise("The DATE column " + f.Name + " gets instants, and takes the date that is written in them, which " +
 			"may differ from the local date. Give the source a time_zone.")
