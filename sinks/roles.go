@@ -68,4 +68,8 @@ type Endpoint interface {
 	RowsPerRequest(*Table) int
 	// Linger returns how long the batches may wait for further ones that would share their requests.
 	Linger([]Batch) time.Duration
+	// LaneOf returns the lane of a row. See Waiting.
+	LaneOf(b *Batch, row int) Lane
+	// Release frees what the sink remembers of a lane that has waited, and has no rows left to write.
+	Release(Lane)
 }

@@ -152,7 +152,7 @@ type Batch struct {
 	HistoryOnly bool // Alerts belong in the history only, because they are not the newest states
 	// BackupTime is set if resent rows come from a restored backup. It is the log time of that backup.
 	BackupTime int64
-	// Early is set if the batch overtakes older output; see Reorderable.
+	// Early is set if the batch overtakes older output; see Reorderable and WaitingLane.
 	Early bool
 }
 

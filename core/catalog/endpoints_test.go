@@ -16,7 +16,7 @@ import (
 
 // namedEndpoint is as much of an endpoint as a plan needs.
 type namedEndpoint struct {
-	sinks.Broker
+	sinks.Endpoint
 	name    string
 	columns []string
 }

@@ -49,11 +49,14 @@ func (e *endpointDriver) beginTerm() {
 	e.waitingSince = time.Time{}
 }
 
-// sends reports whether a batch can cause requests to the endpoint.
-func (e *endpointDriver) sends(b *sinks.Batch) bool {
+// takes reports whether a batch can cause requests to the endpoint.
+func (e *endpointDriver) takes(b *sinks.Batch) bool {
 	isLive := !b.OfJob && !b.Recomputed
-	return e.sink.TakesTable(&b.Table) && (isLive || b.Correction || b.Forget) && !e.w.alreadyWritten(*b)
+	return e.sink.TakesTable(&b.Table) && (isLive || b.Correction || b.Forget)
 }
+
+// sends reports whether the endpoint takes a batch, and has not got it from an earlier leader.
+func (e *endpointDriver) sends(b *sinks.Batch) bool { return e.takes(b) && !e.w.alreadyWritten(*b) }
 
 // leftOut counts the rows that an endpoint is given but does not send.
 func (e *endpointDriver) leftOut(batches []sinks.Batch) (rows uint64) {
@@ -103,8 +106,9 @@ func (e *endpointDriver) caughtUp(ctx context.Context, ob *outbox.Outbox) {
 }
 
 // limit shortens batches to one write of about e.rows rows. It cuts only between log entries, because the cursor is a
-// log index. It also returns the last entry that the remaining batches cover.
-func (e *endpointDriver) limit(batches []sinks.Batch, upTo uint64) ([]sinks.Batch, uint64) {
+// log index. It also returns the last entry that the remaining batches cover. The rows of a batch count if
+// isPending is true for it.
+func (e *endpointDriver) limit(batches []sinks.Batch, upTo uint64, isPending func(*sinks.Batch) bool) ([]sinks.Batch, uint64) {
 	if e.sink.Endpoint == nil {
 		return batches, upTo
 	}
@@ -116,7 +120,7 @@ func (e *endpointDriver) limit(batches []sinks.Batch, upTo uint64) ([]sinks.Batc
 		if rows >= limit && b.Index > batches[i-1].Index {
 			return batches[:i], b.Index - 1
 		}
-		if e.sends(b) {
+		if isPending(b) {
 			rows += len(b.IDs)
 			// A write that is smaller than one request would be no quicker.
 			limit = max(e.rows, e.sink.Endpoint.RowsPerRequest(&b.Table))

@@ -22,10 +22,12 @@ type timedEndpoint struct {
 	writes     []int
 }
 
-func (*timedEndpoint) Selection() ([]string, bool)       { return nil, false }
-func (*timedEndpoint) SetCluster(_, _ string)            {}
-func (*timedEndpoint) Columns() []string                 { return nil }
-func (e *timedEndpoint) RowsPerRequest(*sinks.Table) int { return e.batchRows }
+func (*timedEndpoint) Selection() ([]string, bool)         { return nil, false }
+func (*timedEndpoint) SetCluster(_, _ string)              {}
+func (*timedEndpoint) Columns() []string                   { return nil }
+func (*timedEndpoint) LaneOf(*sinks.Batch, int) sinks.Lane { return sinks.Lane{} }
+func (*timedEndpoint) Release(sinks.Lane)                  {}
+func (e *timedEndpoint) RowsPerRequest(*sinks.Table) int   { return e.batchRows }
 
 func (e *timedEndpoint) Linger(batches []sinks.Batch) time.Duration {
 	if len(batches) == 0 || 2*len(batches) >= e.batchRows {

@@ -75,7 +75,7 @@ func (w *worker) completeUpTo(upTo uint64, except *heldTable) uint64 {
 			upTo = min(upTo, h.upTo)
 		}
 	}
-	return upTo
+	return w.lanes.completeUpTo(upTo)
 }
 
 // skips reports whether a table is left out of the common writes, because it is held or the sink does not take it.
@@ -231,7 +231,7 @@ func (w *worker) readHeld(ob *outbox.Outbox, table string, h *heldTable) ([]sink
 			batches, upTo = w.readAhead(ob, table, h, batches, upTo, trimmed)
 		}
 		batches, upTo = w.cutAtOutputChange(w.spareLogs(w.spareUserTables(batches)), upTo)
-		batches, upTo = w.endpoint.limit(batches, upTo)
+		batches, upTo = w.endpoint.limit(batches, upTo, w.endpoint.sends)
 		return batches, upTo, err
 	}
 }
@@ -295,6 +295,7 @@ func (w *worker) loadAhead(ctx context.Context, ob *outbox.Outbox) (err error) {
 		return err
 	}
 	w.ahead = ob.Ahead(w.cursor)
+	w.lanes.load()
 	return nil
 }
 
@@ -304,8 +305,14 @@ func (w *worker) ackAhead(batches []sinks.Batch, cursor uint64) {
 	if own || !feature.At(w.d.opts.Source.Level()).Has(feature.TableCursors) {
 		return
 	}
+
+	hasHeldLanes := w.lanes.tables()
 	for _, b := range batches {
-		if b.Index > cursor {
+		switch {
+		case b.Index <= cursor:
+		case hasHeldLanes[b.Table.Name]:
+			w.lanes.mark(b.Table.Name, writtenMark, b.Index)
+		default:
 			w.d.ack(outbox.TableCursor(w.cursor, b.Table.Name), b.Index, nil)
 		}
 	}
@@ -340,6 +347,7 @@ func (w *worker) reportHeld(s *Status) {
 		s.Behind = max(s.Behind, time.Since(h.since))
 		s.HeldTables++
 	}
+	w.lanes.report(s)
 }
 
 // TableUpTo returns the log index up to which a sink on this node has stored one table. Status.UpTo is the minimum over
@@ -351,6 +359,11 @@ func (d *Delivery) TableUpTo(sink, table string) (upTo uint64) {
 				upTo = s.UpTo
 				if w.held[table] != nil {
 					upTo = w.held[table].upTo
+				}
+				for lane, h := range w.lanes.held {
+					if lane.Table == table {
+						upTo = min(upTo, h.upTo)
+					}
 				}
 			})
 		}

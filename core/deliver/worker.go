@@ -24,7 +24,8 @@ import (
 //   - A sink's cursor is the log index up to which it has all output.
 //   - The store is the node's own database of results, results.db. A "database" is an external one.
 //   - A gap is output that a sink lacks and the outbox no longer has. Resending fills it from the store (resend.go).
-//   - A held table is one whose writes fail, and that is retried separately from the others (held.go).
+//   - A held table is one whose writes fail, and that is retried separately from the others (held.go). A held
+//     lane is the same for one URL of an endpoint (lanes.go).
 //   - To prepare a sink is to create the tables and columns of the current definitions in it.
 
 // worker drains the outbox into one sink: it reads, writes, retries and holds failing tables. Its drivers add what a
@@ -41,6 +42,7 @@ type worker struct {
 	database databaseDriver
 	broker   brokerDriver
 	endpoint endpointDriver
+	lanes    laneDriver
 
 	// outbox is the outbox that the worker has started on. If it is nil, the next step starts again from the cursor.
 	outbox *outbox.Outbox
@@ -82,6 +84,7 @@ func newWorker(d *Delivery, sink *sinkset.Sink) *worker {
 	w.database = databaseDriver{w: w, sink: sink}
 	w.broker = brokerDriver{w: w, sink: sink}
 	w.endpoint = endpointDriver{w: w, sink: sink, rows: firstEndpointRows}
+	w.lanes = laneDriver{w: w}
 	return w
 }
 
@@ -223,6 +226,18 @@ func (w *worker) step(ctx context.Context) error {
 		w.store.skipPause()
 	}
 
+	lanesCatchUp, err := w.lanes.retry(ctx, ob)
+	if err != nil {
+		return err
+	}
+	catchingUp = catchingUp || lanesCatchUp
+	if w.lanes.isFull() {
+		if !catchingUp {
+			routine.Pause(ctx, min(restoreCheck, w.lanes.nextDue()))
+		}
+		return nil
+	}
+
 	if !w.store.awaitNextWrite(ctx, ob) {
 		return nil
 	}
@@ -253,7 +268,7 @@ func (w *worker) stepInOrder(ctx context.Context, ob *outbox.Outbox, catchingUp 
 	if upTo >= end && len(batches) > 0 && w.endpoint.linger(ctx, batches) {
 		return nil
 	}
-	batches, upTo = w.endpoint.limit(batches, upTo)
+	batches, upTo = w.endpoint.limit(batches, upTo, w.endpoint.sends)
 
 	w.database.observe(batches)
 	if upTo >= end {
@@ -331,7 +346,7 @@ func (w *worker) idle(ctx context.Context, changed <-chan struct{}) {
 	select {
 	case <-changed:
 	case <-w.database.pageRead():
-	case <-time.After(restoreCheck):
+	case <-time.After(min(restoreCheck, w.lanes.nextDue())):
 	case <-ctx.Done():
 	}
 }
@@ -456,14 +471,16 @@ const hurryShare = 8
 // writeAndAck stores batches, and then advances the sink's cursor to upTo.
 func (w *worker) writeAndAck(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
 	began := time.Now()
-	_, refused, err := w.writeOwnedPeriods(ctx, batches, upTo)
+	out, err := w.lanes.write(ctx, w.lanes.withoutHeld(batches), upTo)
 	if err != nil {
 		return err
 	}
 
+	w.lanes.hold(out.waiting)
+	upTo = w.lanes.completeUpTo(upTo)
 	w.ackAhead(batches, upTo)
-	w.d.ack(w.cursor, upTo, refused)
-	w.endpoint.wrote(batches, time.Since(began))
+	w.d.ack(w.cursor, upTo, out.refused)
+	w.endpoint.wrote(out.batches, time.Since(began))
 
 	if w.sink.Scope() == sinks.Leader && slices.ContainsFunc(batches, func(b sinks.Batch) bool { return len(b.Alerts) > 0 }) {
 		w.d.hurryAcks()

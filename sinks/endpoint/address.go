@@ -117,6 +117,15 @@ func (a *address) url(target string) string {
 	return out.String()
 }
 
+// withoutPrecision removes the parameter precision from a URL for points. Their timestamps are in nanoseconds, which is
+// the default of line protocol. Rounding them instead would let points overwrite each other.
+func withoutPrecision(url string) string {
+	path, query, _ := strings.Cut(url, "?")
+	isPrecision := func(parameter string) bool { return strings.HasPrefix(parameter, "precision=") }
+	query = strings.Join(slices.DeleteFunc(strings.Split(query, "&"), isPrecision), "&")
+	return strings.TrimSuffix(path+"?"+query, "?")
+}
+
 // checkTable returns an error if the table lacks the column of a placeholder, which can happen after an edit of
 // core.yaml.
 func (a *address) checkTable(t *sinks.Table) error {

@@ -11,16 +11,15 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"maps"
+	"net"
 	"net/http"
-	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"signalbox/engine/ddl"
-	"signalbox/internal/httpcall"
 	"signalbox/sinks"
 	"signalbox/sinks/commands"
 	"signalbox/sinks/topics"
@@ -29,19 +28,25 @@ import (
 // Options configures one endpoint. The default tags apply when the options are read from a file.
 type Options struct {
 	Name    string            `yaml:"name" help:"what the table option endpoint calls it"`
-	URL     string            `yaml:"url" secret:"true" help:"its path and query may have {column} placeholders"`
+	URL     string            `yaml:"url" secret:"true" reload:"true" help:"its path and query may have {column} placeholders"`
 	Method  string            `yaml:"method" default:"POST" help:"POST, PUT or PATCH"`
-	Headers map[string]string `yaml:"headers" secret:"true" help:"values may be file:PATH or env:NAME"`
-	Proxy   string            `yaml:"proxy" secret:"true" help:"empty = as HTTPS_PROXY, HTTP_PROXY and NO_PROXY say"`
+	Headers map[string]string `yaml:"headers" secret:"true" reload:"true" help:"values may be file:PATH or env:NAME"`
+	Proxy   string            `yaml:"proxy" secret:"true" reload:"true" help:"empty = as HTTPS_PROXY, HTTP_PROXY and NO_PROXY say"`
 	Timeout time.Duration     `yaml:"timeout" default:"10s" help:"for one request; at most 50s"`
 	TLS     *tls.Config       // nil trusts the system's CAs
+	// Dial lets tests on virtual time connect. If it is nil, the network is used.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error) `yaml:"-"`
 
 	BatchRows  int           `yaml:"batch_rows" default:"5000" help:"most rows in a request"`
 	BatchBytes int           `yaml:"batch_bytes" default:"1048576" help:"largest body before gzip, unless it is one row"`
 	BatchWait  time.Duration `yaml:"batch_wait" default:"1s" help:"how long a row waits for others; at most 1m"`
 	Gzip       bool          `yaml:"gzip" help:"compress each body"`
 
-	SkipStatuses []int `yaml:"skip_statuses" help:"further statuses that refuse only their row, as 400 does"`
+	OmitFields []string `yaml:"omit_fields" help:"metadata fields that JSON rows leave out, such as [_id, _index]"`
+
+	SuccessStatuses []int  `yaml:"success_statuses" help:"the only statuses that mean delivered; empty = 2xx and 303"`
+	SuccessBody     string `yaml:"success_body" help:"a regular expression that the body of a successful answer contains"`
+	SkipStatuses    []int  `yaml:"skip_statuses" help:"statuses that always refuse their row"`
 }
 
 const (
@@ -66,9 +71,19 @@ func (o *Options) check() error {
 			return fmt.Errorf("skip_statuses lists HTTP statuses from 300 to 599, not %d", status)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(o.Headers)) {
-		if err := httpcall.CheckHeader(name, o.Headers[name]); err != nil {
-			return fmt.Errorf("headers: %w", err)
+	for _, status := range o.SuccessStatuses {
+		if status < 200 || status > 499 || slices.Contains(o.SkipStatuses, status) {
+			return fmt.Errorf("success_statuses lists HTTP statuses from 200 to 499 that are not in skip_statuses, not %d", status)
+		}
+	}
+	if _, err := regexp.Compile(o.SuccessBody); err != nil {
+		return fmt.Errorf("success_body is a regular expression: %w", err)
+	}
+
+	for _, name := range o.OmitFields {
+		if !slices.Contains(metadataFields, name) {
+			return fmt.Errorf("omit_fields lists some of %s, not %q; leave a column out in the query",
+				strings.Join(metadataFields, ", "), name)
 		}
 	}
 	return nil
@@ -89,6 +104,16 @@ type Sink struct {
 	outcomes outcomes
 	// refused collects the rows that were refused in the current write attempt.
 	refused sinks.Refusals
+	// written collects the records of the current write attempt, whose outcomes are discarded when it succeeds.
+	written []record
+	// isEarly is set during a write of rows that follow those that are set aside. See sinks.WaitingLane.
+	isEarly bool
+
+	// fitting has, by table, the most rows that a request may have since one has timed out.
+	fitting map[string]int
+	pace    pace
+	// troubleTime is maxTroubleTime, except in tests.
+	troubleTime time.Duration
 
 	// syncFailure is the error of the last Reconcile, which sends the unsent commands. It is nil after a success.
 	syncFailure atomic.Pointer[error]
@@ -108,22 +133,14 @@ func Open(o Options) (*Sink, error) {
 	if err := cmp.Or(ddl.CheckEndpointName(o.Name), o.check()); err != nil {
 		return nil, err
 	}
-	address, err := parseAddress(o.URL)
-	if err != nil {
-		return nil, fmt.Errorf("url: %w", err)
+
+	s := &Sink{opt: o, fitting: map[string]int{}, troubleTime: maxTroubleTime}
+	s.sender = newSender(&s.opt)
+	if err := s.sender.readSecrets(); err != nil {
+		return nil, err
 	}
 
-	proxy := http.ProxyFromEnvironment
-	if o.Proxy != "" {
-		u, err := url.Parse(o.Proxy)
-		if err != nil || u.Host == "" || !slices.Contains([]string{"http", "https", "socks5"}, u.Scheme) {
-			return nil, errors.New("proxy is a URL such as http://proxy.example.org:3128, or one with https:// or socks5://")
-		}
-		proxy = http.ProxyURL(u)
-	}
-
-	s := &Sink{opt: o, address: address}
-	s.sender = newSender(&s.opt, proxy)
+	s.address = s.sender.access.Load().address
 	s.Disconnect = s.sender.client.CloseIdleConnections
 	s.topics = topics.NewTracker(transport{s}, topics.Terms{Sink: o.Name, Protocol: "the endpoint " + o.Name, Topic: "URL",
 		MaxAgeOption: "endpoint_max_age", LateOption: "endpoint_late"})
@@ -144,7 +161,7 @@ func (s *Sink) Prepare(context.Context, []sinks.Table) error { return nil }
 
 // Locate implements sinks.Locator. It shows only the host, because any other part of a URL may be a secret.
 func (s *Sink) Locate(t sinks.Table) string {
-	return fmt.Sprintf("%s (%s)", s.sender.host, t.Destinations.Endpoint.Format)
+	return fmt.Sprintf("%s (%s)", s.sender.host(), t.Destinations.Endpoint.Format)
 }
 
 // Columns implements sinks.Endpoint.

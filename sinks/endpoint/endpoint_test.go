@@ -449,36 +449,11 @@ func TestTheAnswerDecides(t *testing.T) {
 			continue
 		}
 		r.answers(nil)
-		expect(t, s, r, "1 2 3|4 bad 6", b) // of both attempts
-	}
-}
-
-func TestOnlyADatabaseSettlesPoints(t *testing.T) {
-	const page = "<!doctype html><html></html>"
-	for _, c := range []struct {
-		format ddl.EndpointFormat
-		status int
-		body   string
-		isHeld bool
-	}{
-		{ddl.LineProtocol, 200, page, true},
-		{ddl.LineProtocol, 400, page, true},
-		{ddl.LineProtocol, 413, page, false},
-		{ddl.LineProtocol, 200, `{"write": "/api/v2/write"}`, true},
-		{ddl.LineProtocol, 200, "\n", false},
-		{ddl.LineProtocol, 204, "", false},
-		{ddl.LineProtocol, 400, `{"error": "field type conflict"}`, false},
-		{ddl.JSONObject, 200, page, false},
-		{ddl.JSONObject, 400, page, false},
-	} {
-		r, b := newReceiver(t), events(c.format, 1, "a:1")
-		b.Table.Point = ddl.Point{Time: "time", Tags: []string{"van"}}
-		r.answers(func(*call, http.Header) (int, string) { return c.status, c.body })
-
-		err := write(t, open(t, Options{URL: r.URL}), b)
-		if _, isHeld := sinks.FailedTable(err); isHeld != c.isHeld {
-			t.Errorf("%+v: %v", c, err)
+		want := "1 2 3|4 bad 6" // of both attempts
+		if status == http.StatusRequestTimeout {
+			want = "1 2 3|4|bad 6"
 		}
+		expect(t, s, r, want, b)
 	}
 }
 
@@ -495,7 +470,7 @@ func TestATooLargeBatchIsSplit(t *testing.T) {
 
 func TestARefusalIsReportedOnceAfterAnOutage(t *testing.T) {
 	r := newReceiver(t)
-	statuses := []int{400, 503, 503, 200}
+	statuses := []int{400, 503, 503, 400, 200, 400}
 	r.answers(func(*call, http.Header) (status int, _ string) {
 		status, statuses = statuses[0], statuses[1:]
 		return status, ""
@@ -506,8 +481,8 @@ func TestARefusalIsReportedOnceAfterAnOutage(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	rows, _ := errors.AsType[sinks.Refusals](write(t, s, b))
-	if got := r.taken(); len(rows) != 1 || rows[0].Row != 0 || got != "2" || len(s.outcomes.byChange) > 0 {
-		t.Errorf("refused %+v, taken %q, remembered %v", rows, got, s.outcomes.byChange)
+	if got := r.taken(); len(rows) != 1 || rows[0].Row != 0 || got != "2" || len(s.outcomes.lanes) > 0 {
+		t.Errorf("refused %+v, taken %q, remembered %v", rows, got, s.outcomes.lanes)
 	}
 }
 

@@ -1,7 +1,9 @@
 package endpoint
 
 import (
+	"bytes"
 	"encoding/json"
+	"slices"
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -63,8 +65,9 @@ func contentTypeOf(r *record) string {
 // encoder appends row i of a batch to dst. It appends nothing for a row that the format leaves out.
 type encoder func(dst []byte, i int) ([]byte, error)
 
-// encoderOf returns the encoder for a table without a payload column. The JSON is the same as that of the file sink.
-func encoderOf(b *sinks.Batch) encoder {
+// encoderOf returns the encoder for a table without a payload column. The JSON is the same as that of the file sink,
+// without the omitted metadata fields.
+func encoderOf(b *sinks.Batch, omitted []string) encoder {
 	if b.Table.Destinations.Endpoint.Format == ddl.LineProtocol {
 		return newPointEncoder(b).append
 	}
@@ -73,9 +76,42 @@ func encoderOf(b *sinks.Batch) encoder {
 	present := []byte(`,"_deleted":false`)
 	deleted := []byte(`,"_deleted":true`)
 	return func(dst []byte, i int) ([]byte, error) {
-		if row.Deleted(b, i) {
-			return row.JSON(dst, b, i, names, deleted...), nil
+		begin := len(dst)
+		switch {
+		case !row.Deleted(b, i):
+			dst = row.JSON(dst, b, i, names, present...)
+		case slices.Contains(omitted, deletedField):
+			return dst, nil // it would look like a row
+		default:
+			dst = row.JSON(dst, b, i, names, deleted...)
 		}
-		return row.JSON(dst, b, i, names, present...), nil
+
+		if len(omitted) > 0 {
+			dst = append(dst[:begin], withoutFields(dst[begin:], omitted)...)
+		}
+		return dst, nil
 	}
+}
+
+const deletedField = "_deleted"
+
+// metadataFields precede the columns of a JSON row, in this order. Their values have no commas.
+var metadataFields = []string{row.ID, row.Revision, row.Index, row.Complete, row.Expected, deletedField}
+
+// withoutFields returns a copy of a JSON row without some of its metadata fields.
+func withoutFields(object []byte, omitted []string) []byte {
+	out := []byte("{")
+	rest := object[1:]
+	for _, name := range metadataFields {
+		if !bytes.HasPrefix(rest, []byte(`"`+name+`":`)) {
+			continue
+		}
+
+		end := bytes.IndexByte(rest, ',') + 1 // a column follows
+		if !slices.Contains(omitted, name) {
+			out = append(out, rest[:end]...)
+		}
+		rest = rest[end:]
+	}
+	return append(out, rest...)
 }

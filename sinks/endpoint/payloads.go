@@ -107,7 +107,10 @@ func (transport) CanCoincide(a, b string) bool { return a == b }
 // Connection is constant, because an endpoint has no retained messages to lose.
 func (transport) Connection() uint64 { return 0 }
 
-func (t transport) IsSettled(m *topics.Message) bool { return t.outcomes.has(t.recordOf(m).change) }
+func (t transport) IsSettled(m *topics.Message) bool {
+	isSettled, _ := t.outcomes.of(new(t.recordOf(m)))
+	return isSettled
+}
 
 // Deliver sends the messages that have no outcome yet, and sets Refused on those that the endpoint has refused.
 func (t transport) Deliver(ctx context.Context, list []topics.Message) error {
@@ -126,12 +129,17 @@ func (t transport) Deliver(ctx context.Context, list []topics.Message) error {
 	if err := t.deliver(ctx, records); err != nil {
 		return err
 	}
+	if t.isEarly { // the tracker must not take these rows for sent, because older ones still wait
+		return sinks.InTable("", sinks.Waiting{})
+	}
 
 	for i := range list {
-		list[i].Refused = t.outcomes.byChange[records[i].change] != nil
-		if areLookedUp {
-			delete(t.outcomes.byChange, records[i].change)
-		}
+		_, refusal := t.outcomes.of(&records[i])
+		list[i].Refused = refusal != nil
+	}
+	if areLookedUp {
+		t.outcomes.forget(records)
+		t.written = nil
 	}
 	return nil
 }
@@ -139,6 +147,7 @@ func (t transport) Deliver(ctx context.Context, list []topics.Message) error {
 func (t transport) recordOf(m *topics.Message) record {
 	r := record{table: &m.Batch.Table, target: strings.TrimPrefix(m.Topic, commands.EndpointPrefix(t.opt.Name)),
 		text: m.Payload, expires: m.Expires}
+	r.lane = newLaneKey(m.Table, r.target, !m.IsWritten() || m.Batch.Resent)
 	if m.IsWritten() {
 		r.change = changeOf(m.Batch, m.Row)
 		r.source = sinks.Refusal{Batch: m.Batch, Row: m.Row}
@@ -148,6 +157,6 @@ func (t transport) recordOf(m *topics.Message) record {
 	// The revision of a row that was looked up is not known, so its payload stands in for it.
 	hash := fnv.New64a()
 	_, _ = hash.Write(m.Payload) // never fails
-	r.change = change{table: m.Table, id: m.ID, index: hash.Sum64(), isSync: true}
+	r.change = change{id: m.ID, index: hash.Sum64()}
 	return r
 }

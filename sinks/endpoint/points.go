@@ -95,9 +95,9 @@ func (e *pointEncoder) append(dst []byte, i int) ([]byte, error) {
 	return append(dst, literalWhitespace.Replace(string(line[fieldsAt:]))...), nil
 }
 
-// literalWhitespace undoes those escapes of the library in string fields that InfluxDB does not know. InfluxDB would
-// store \n as two characters.
-var literalWhitespace = strings.NewReplacer(`\\`, `\\`, `\n`, "\n", `\r`, "\r", `\t`, "\t")
+// literalWhitespace undoes those escapes of the library in string fields that InfluxDB does not know. A line break
+// stays the two characters \n, because line protocol has none within a point: VictoriaMetrics would drop that point.
+var literalWhitespace = strings.NewReplacer(`\\`, `\\`, `\r`, "\r", `\t`, "\t")
 
 // fieldValue converts a value that is not NULL. It returns false if line protocol cannot represent the value.
 func fieldValue(t column.Type, d column.Datum) (value lineprotocol.Value, ok bool) {

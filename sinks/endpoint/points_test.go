@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	devservices "signalbox/deploy/dev"
@@ -9,7 +10,7 @@ import (
 	"signalbox/engine/ddl"
 )
 
-func TestInfluxDBStoresTextAsItIs(t *testing.T) {
+func TestInfluxDBStoresTextWithEscapedLineBreaks(t *testing.T) {
 	suite.Part(t, "influxdb")
 	influx := devservices.InfluxDB(t)
 	influx.Query("", "CREATE DATABASE fleet")
@@ -26,7 +27,7 @@ func TestInfluxDBStoresTextAsItIs(t *testing.T) {
 		stored[fmt.Sprintf("%s:%s", point[1], point[2])] = true
 	}
 	for _, text := range rows {
-		if !stored[text] {
+		if !stored[strings.ReplaceAll(text, "\n", `\n`)] {
 			t.Errorf("InfluxDB lacks %q, and has %#v", text, stored)
 		}
 	}

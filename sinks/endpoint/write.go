@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/engine/ddl"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
 
-// A write encodes its rows as records, groups the records into requests, and sends those one at a time. A record's
+// A write encodes its rows as records, and sends them one request at a time; see delivery.go. A record's
 // outcome is the endpoint's final answer for it: accepted or refused. Outcomes outlast a failed write, so that its
 // repetition skips those records; see outcomes.go. The rows of tables with a payload column pass through package topics
 // first; see payloads.go.
@@ -19,6 +18,7 @@ import (
 // record is one encoded row, ready to be put into a request.
 type record struct {
 	change
+	lane    laneKey
 	table   *sinks.Table
 	target  string // see address
 	text    []byte // the row's part of the body
@@ -26,6 +26,19 @@ type record struct {
 
 	// source is the row to report if it is refused. Its Batch is nil for a command that a sync has looked up.
 	source sinks.Refusal
+}
+
+// subject identifies what a record sets: a newer record with the same subject replaces it. All commands of a lane have
+// one subject.
+func (r *record) subject() [16]byte {
+	if r.table.Destinations.IsEndpointCommand() {
+		return [16]byte{}
+	}
+	return r.id
+}
+
+func newLaneKey(table, target string, isSync bool) laneKey {
+	return laneKey{Lane: sinks.Lane{Table: table, URL: digest(target)}, isSync: isSync}
 }
 
 // errExpired says that a command has become too old while it waited for earlier requests.
@@ -47,22 +60,25 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 		}
 
 		// If this write adds outcomes before it fails, it has made progress, and its error is sinks.ErrPartial.
-		answered := len(s.outcomes.byChange)
+		settled := s.outcomes.settled
 
 		// If a command expires while it waits, start over. The next attempt drops and counts that command.
 		err := errExpired
 		for errors.Is(err, errExpired) {
 			s.refused = nil
+			s.written = nil
 			err = s.attempt(ctx, batches, upTo)
 		}
 
 		switch {
 		case err == nil:
 			refused = s.refused
-			s.outcomes.forget(batches)
-		case len(s.outcomes.byChange) > answered:
-			return partialError{err}
+			s.outcomes.forget(s.written)
+		case s.outcomes.settled > settled && !errors.Is(err, errWebPage):
+			err = partialError{err}
 		}
+		s.refused = nil
+		s.written = nil
 		return err
 	})
 	if err != nil {
@@ -97,10 +113,16 @@ func (s *Sink) attempt(ctx context.Context, batches []sinks.Batch, upTo uint64) 
 		}
 	}
 
+	s.isEarly = len(batches) > 0 && batches[0].Early
+	defer func() { s.isEarly = false }()
+
 	if err := s.deliver(ctx, records); err != nil {
 		return err
 	}
-	return s.writePayloads(ctx, payloads, upTo)
+	if err := s.writePayloads(ctx, payloads, upTo); err != nil || !s.isEarly {
+		return err
+	}
+	return sinks.InTable(batches[0].Table.Name, sinks.Waiting{})
 }
 
 // appendRecords encodes the rows of a table without a payload column.
@@ -110,7 +132,7 @@ func (s *Sink) appendRecords(records []record, b *sinks.Batch) []record {
 	}
 
 	var text []byte
-	encode := encoderOf(b)
+	encode := encoderOf(b, s.opt.OmitFields)
 	for i := range b.IDs {
 		if !b.GoesToEndpoint(i) {
 			continue
@@ -121,6 +143,7 @@ func (s *Sink) appendRecords(records []record, b *sinks.Batch) []record {
 		if r.source.Err == nil && len(text) > 0 {
 			r.text = slices.Clone(text)
 			r.target, r.source.Err = s.address.targetOf(b, i)
+			r.lane = newLaneKey(b.Table.Name, r.target, b.Resent)
 		}
 
 		if r.source.Err != nil {
@@ -132,25 +155,6 @@ func (s *Sink) appendRecords(records []record, b *sinks.Batch) []record {
 	return records
 }
 
-// deliver sends the records that have no outcome yet. It adds to s.refused those that were refused in this or an
-// earlier attempt.
-func (s *Sink) deliver(ctx context.Context, records []record) error {
-	for _, request := range s.requests(records) {
-		if err := s.send(ctx, request); err != nil {
-			return err
-		}
-	}
-
-	for i := range records {
-		refusal := records[i].source
-		refusal.Err = s.outcomes.byChange[records[i].change]
-		if refusal.Err != nil && refusal.Batch != nil {
-			s.refused = append(s.refused, refusal)
-		}
-	}
-	return nil
-}
-
 // requests groups the records that have no outcome yet into requests. A request has rows of one table for one URL, and
 // the rows for each URL stay in order.
 func (s *Sink) requests(records []record) (requests [][]record) {
@@ -159,7 +163,7 @@ func (s *Sink) requests(records []record) (requests [][]record) {
 	last := map[string]filling{} // by target
 
 	for _, r := range records {
-		if s.outcomes.has(r.change) {
+		if isSettled, _ := s.outcomes.of(&r); isSettled {
 			continue
 		}
 
@@ -183,43 +187,16 @@ func (s *Sink) canJoin(request []record, r *record) bool {
 	return first.Name == r.table.Name && formatOf(first) == formatOf(r.table) && len(request) < s.RowsPerRequest(first)
 }
 
-// send makes one request and records the outcome of its rows. If the endpoint refuses the request, send bisects it
-// until the refused rows are isolated.
-func (s *Sink) send(ctx context.Context, request []record) error {
-	err := s.sender.send(ctx, s.requestFor(request))
-	_, isRefused := errors.AsType[refusal](err)
-	switch {
-	case isRefused && len(request) > 1:
-		half := len(request) / 2
-		if err := s.send(ctx, request[:half]); err != nil {
-			return err
-		}
-		return s.send(ctx, request[half:])
-	case err != nil && !isRefused:
-		return err
-	}
-
-	for i := range request {
-		s.outcomes.note(request[i].change, err)
-	}
-	return nil
-}
-
 // requestFor builds the HTTP request for records that share a table and a target.
 func (s *Sink) requestFor(records []record) *request {
 	first := &records[0]
-	r := &request{table: first.table.Name, target: first.target, url: s.address.url(first.target),
+	to := &first.table.Destinations
+	r := &request{target: first.target, rows: len(records), isPayload: to.Payload != "", hasPoints: to.SendsPoints(),
 		contentType: contentTypeOf(first), body: formatOf(first.table).appendBody(nil, records)}
-	r.isForDatabase = first.table.Destinations.Endpoint.Format == ddl.LineProtocol
 
 	if len(records) == 1 {
 		r.idempotencyKey = fmt.Sprintf("%s.%s.%x.%d.%d",
 			s.cluster, row.Plain(first.table.Name, maxKeyName), first.id, first.revision, first.index)
-	}
-
-	r.isExpired = func() bool {
-		isTooOld := func(x record) bool { return x.expires != 0 && s.topics.Node.Now().UnixMicro() > x.expires }
-		return slices.ContainsFunc(records, isTooOld)
 	}
 	return r
 }
