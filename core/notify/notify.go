@@ -68,8 +68,6 @@ type Notifier struct {
 	opts   Options
 	client *service.Client
 
-	// jsonLabels maps a rule's group and name to a []string of label names. See jsonLabelsOf.
-	jsonLabels sync.Map
 
 	mu      sync.Mutex
 	workers []*worker         // the workers of the current leadership term, sorted by name

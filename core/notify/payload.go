@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"signalbox/core/document"
-	"signalbox/engine/alert"
 	"signalbox/engine/column/text"
 	"signalbox/internal/alerttemplate"
 	"signalbox/internal/httpcall"
@@ -153,8 +152,7 @@ func (t *receiverTemplate) runPayload(data payloadData) (alerttemplate.Output, e
 }
 
 // render returns the body for one alert. malformed is set if the payload is a single template that writes invalid JSON.
-// authored has the label values in which the rule spells out JSON; see alerttemplate.Output.Payload.
-func (p *payload) render(data payloadData, authored []string) (body []byte, malformed bool, err error) {
+func (p *payload) render(data payloadData) (body []byte, malformed bool, err error) {
 	for _, part := range p.parts {
 		if part.template == nil {
 			body = append(body, part.literal...)
@@ -166,7 +164,7 @@ func (p *payload) render(data payloadData, authored []string) (body []byte, malf
 		case err != nil:
 			return nil, false, err
 		case !p.isJSON:
-			whole, malformed := out.Payload(authored...)
+			whole, malformed := out.Payload()
 			return append(body, whole...), malformed, nil
 		case len(body) > maxPayloadBytes:
 			return nil, false, fmt.Errorf("it has more than %d MiB", maxPayloadBytes>>20)
@@ -187,7 +185,7 @@ func (n *Notifier) body(r *receiver, c *change) []byte {
 	}
 
 	one := (&writer{r: r}).data([]*change{c}).Alerts[0]
-	body, malformed, err := r.payload.render(payloadData{one, r.Name, n.opts.ExternalURL}, n.authoredLabels(c))
+	body, malformed, err := r.payload.render(payloadData{one, r.Name, n.opts.ExternalURL})
 	if err != nil {
 		n.templateFailed(r, fmt.Sprintf("%s is sent as default JSON, because payload failed: %v", c.Rule, err), nil)
 		return row.Alert(&c.Transition)
@@ -198,44 +196,6 @@ func (n *Notifier) body(r *receiver, c *change) []byte {
 			"in quotes or use toJson", c.Rule), nil)
 	}
 	return body
-}
-
-// authoredLabels returns the values of an alert's labels in which its rule spells out JSON.
-func (n *Notifier) authoredLabels(c *change) (values []string) {
-	hasSyntax := func(l alert.Label) bool { return alerttemplate.HasJSONSyntax(l.Value) }
-	if !slices.ContainsFunc(c.Labels, hasSyntax) {
-		return nil
-	}
-
-	names := n.jsonLabelsOf(c.Group, c.Rule)
-	for _, l := range c.Labels {
-		if slices.Contains(names, l.Name) {
-			values = append(values, l.Value)
-		}
-	}
-	return values
-}
-
-// jsonLabelsOf returns the names of the labels in which a rule spells out JSON. It remembers them, because the alerts
-// of a rule that is removed or renamed still resolve.
-func (n *Notifier) jsonLabelsOf(group, name string) []string {
-	rules := n.opts.State.Rules()
-	key := [2]string{group, name}
-	i := slices.IndexFunc(rules, func(r alert.Rule) bool { return r.Group == group && r.Name == name })
-	if i < 0 {
-		remembered, _ := n.jsonLabels.Load(key)
-		names, _ := remembered.([]string)
-		return names
-	}
-
-	var names []string
-	for _, l := range rules[i].Labels {
-		if alerttemplate.WritesJSON(l.Value) {
-			names = append(names, l.Name)
-		}
-	}
-	n.jsonLabels.Store(key, names)
-	return names
 }
 
 func checkHeaders(headers map[string]string) error {

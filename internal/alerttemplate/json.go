@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -22,9 +21,7 @@ var objectStart = regexp.MustCompile(`^[\s\[]*\{\s*"`)
 
 // Payload returns the output as the body of a message. If the template is JSON, the values in it are escaped, so that
 // they cannot end their string or add keys. malformed reports that the result is invalid JSON despite that.
-//
-// authored are the values of the labels in which the rule's author has written JSON. They are treated like annotations.
-func (o Output) Payload(authored ...string) (body string, malformed bool) {
+func (o Output) Payload() (body string, malformed bool) {
 	// Rewrite the output as if it were JSON, alternating between the template's literal text and the values from the
 	// data.
 	var w jsonWriter
@@ -38,9 +35,6 @@ func (o Output) Payload(authored ...string) (body string, malformed bool) {
 	for _, v := range o.values {
 		literal(o.Text[at:v.from])
 		text := o.Text[v.from:v.to]
-		if isAuthored(text, authored, w.inString) {
-			v.origin |= fromAnnotation
-		}
 
 		switch {
 		case w.inString:
@@ -63,32 +57,6 @@ func (o Output) Payload(authored ...string) (body string, malformed bool) {
 		return body, !isJSONLines(body)
 	}
 	return o.Text, false
-}
-
-// isAuthored reports whether a value is one of the labels. Inside a string, where a value cannot add a key, it is
-// enough that it contains a label that has a backslash, as the result of printf may.
-func isAuthored(text string, labels []string, inString bool) bool {
-	return slices.ContainsFunc(labels, func(label string) bool {
-		hasEscape := strings.Contains(label, `\`)
-		return text == label || (inString && hasEscape && strings.Contains(text, label))
-	})
-}
-
-// action matches an action in the source of a template.
-var action = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
-
-// HasJSONSyntax reports whether a string has a character that Payload may escape or quote.
-func HasJSONSyntax(text string) bool { return strings.ContainsAny(text, punctuation+`\`) }
-
-// WritesJSON reports whether the template source of a label spells out JSON. For a constant label, punctuation is
-// enough. A label with an action inserts data, so it needs a quote or a backslash: "{{ $labels.site }}: {{ $labels.id
-// }}" is not JSON.
-func WritesJSON(source string) bool {
-	literal := action.ReplaceAllString(source, "")
-	if literal == source {
-		return HasJSONSyntax(source)
-	}
-	return strings.ContainsAny(literal, `"\`)
 }
 
 // jsonWriter collects text, and tracks whether the text so far ends inside a JSON string or array.
