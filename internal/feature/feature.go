@@ -397,4 +397,6 @@ const (
 	AlertSources
 	// AlertDefaults judges a rule without by per device, and turns notify_late and include_overdue on by default.
 	AlertDefaults
+	// ControlledThings adds the option controls, by which tables that share a topic say whether they command the same thing.
+	ControlledThings
 )
