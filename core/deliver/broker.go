@@ -16,6 +16,7 @@ type brokerDriver struct {
 	sink     *sinkset.Sink
 	reminder reminder
 
+	commands      commandScan
 	nextReconcile time.Time
 }
 
@@ -23,6 +24,9 @@ type brokerDriver struct {
 func (br *brokerDriver) attach() {
 	if br.sink.Yielder != nil {
 		br.sink.Yielder.SetOvertake(br.overtake)
+	}
+	if br.sink.CommandYielder != nil {
+		br.sink.CommandYielder.SetOvertakeCommands(br.overtakeCommands)
 	}
 }
 
@@ -50,13 +54,7 @@ func (br *brokerDriver) overtake(after uint64, write func([]alert.Transition) er
 		return err
 	}
 
-	if br.w.ahead == nil {
-		br.w.ahead = map[string]uint64{}
-	}
-	br.w.ahead[sinks.Alerts] = upTo
-	br.w.withStatus(func(s *Status) { s.Rows += uint64(len(waiting)) })
-	br.w.ackAhead([]sinks.Batch{{Index: upTo, Alerts: waiting}}, br.w.upTo())
-	br.w.d.hurryAcks()
+	br.wroteAhead([]sinks.Batch{{Index: upTo, Alerts: waiting}})
 	return nil
 }
 

@@ -8,7 +8,10 @@ import (
 	"time"
 
 	"signalbox/deploy/dev/bubble"
+	"signalbox/engine"
 	"signalbox/engine/alert"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 	"signalbox/sinks"
 )
 
@@ -65,6 +68,68 @@ func TestAlertsOvertakeRowsOnceAndInOrder(t *testing.T) {
 				y.set(func() {
 					if !slices.Equal(y.seqs, want) {
 						t.Errorf("%v: got %v, want %v", failure, y.seqs, want)
+					}
+				})
+			}
+			if s := d.Status()[0]; s.Lag != 0 {
+				t.Errorf("%v: %+v", failure, s)
+			}
+		})
+	}
+}
+
+// commanding takes a second for each batch of other rows than commands, and fails once.
+type commanding struct {
+	*sink
+	overtake sinks.OvertakeCommands
+	failure  error
+	commands []uint64
+}
+
+func (c *commanding) SetOvertakeCommands(o sinks.OvertakeCommands) { c.overtake = o }
+
+func (c *commanding) take(batches []sinks.Batch) error {
+	for _, b := range batches {
+		if b.Table.Name == "fans" {
+			c.set(func() { c.commands = append(c.commands, b.Index) })
+		}
+	}
+	return nil
+}
+
+func (c *commanding) Write(_ context.Context, batches []sinks.Batch, _ uint64) error {
+	err := c.take(batches)
+	for range batches {
+		time.Sleep(time.Second)
+		err = errors.Join(err, c.overtake(c.take))
+	}
+	err = errors.Join(err, c.failure)
+	c.failure = nil
+	return err
+}
+
+func TestCommandsOvertakeRowsOnceAndInOrder(t *testing.T) {
+	down := errors.New("down")
+	for _, failure := range []error{nil, down, sinks.InTable("t", down)} {
+		bubble.Test(t, func(t *testing.T) {
+			c := &commanding{sink: newSink("mqtt", sinks.Leader), failure: failure}
+			w, d := start(t, c)
+			w.ob.Define([]sinks.Table{{Name: "t", Schema: &schema},
+				{Name: "fans", Schema: &schema, Destinations: ddl.Destinations{MQTTTopic: "fan", Payload: "n"}}})
+
+			var want []uint64
+			for _, wait := range []time.Duration{2 * time.Second, 2 * time.Second, time.Hour, time.Hour} {
+				w.append(20)
+				w.index++
+				command := engine.Changes{Table: "fans", Rows: column.NewBatch(&schema, 1), IDs: []engine.RowID{{}}, Revisions: []uint32{1}}
+				command.Rows.AppendRow(column.I64(1))
+				w.ob.Append(w.index, int64(w.index), []engine.Changes{command}, nil)
+				want = append(want, w.index)
+				w.lead(true)
+				time.Sleep(wait) // virtual
+				c.set(func() {
+					if !slices.Equal(c.commands, want) {
+						t.Errorf("%v: got %v, want %v", failure, c.commands, want)
 					}
 				})
 			}

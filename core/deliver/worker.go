@@ -297,7 +297,10 @@ func (w *worker) stepInOrder(ctx context.Context, ob *outbox.Outbox, catchingUp 
 	}
 
 	batches, upTo, superseded := w.store.merge(ob, batches, upTo, end)
-	if err := w.writeOrHoldTables(ctx, batches, upTo); err != nil {
+	w.broker.commands.begin(batches, w.upTo(), upTo)
+	err = w.writeOrHoldTables(ctx, batches, upTo)
+	w.broker.commands.end()
+	if err != nil {
 		return err
 	}
 	w.withStatus(func(s *Status) {
@@ -365,6 +368,7 @@ func (w *worker) start(ctx context.Context, ob *outbox.Outbox) error {
 	w.prepared = notPrepared
 	w.store.mirrorAgain()
 	w.database.start(ob)
+	w.broker.commands = commandScan{}
 
 	upTo, own, err := w.sink.Cursor(ctx)
 	if err != nil {

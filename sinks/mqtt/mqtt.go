@@ -97,9 +97,11 @@ type Sink struct {
 	flood     flood
 
 	// These fields let alerts overtake a long write of rows; see yield.
-	overtake   sinks.Overtake // nil if alerts wait for their turn
-	yielded    time.Time      // when yield last looked for alerts
-	alertIndex uint64         // log index of the last alert in the current Write
+	overtake         sinks.Overtake // nil if alerts wait for their turn
+	overtakeCommands sinks.OvertakeCommands
+	yieldsToCommands bool      // the current Write has published all its own commands
+	yielded          time.Time // when yield last looked for alerts
+	alertIndex       uint64    // log index of the last alert in the current Write
 
 	missing   atomic.Pointer[string] // the result of Missing; nil if nothing is missing
 	verifying atomic.Bool            // verifyRetained is running
@@ -120,17 +122,18 @@ type Sink struct {
 }
 
 var (
-	_ sinks.Broker        = (*Sink)(nil)
-	_ sinks.Reminder      = (*Sink)(nil)
-	_ sinks.Yielder       = (*Sink)(nil)
-	_ sinks.HistoryReader = (*Sink)(nil)
-	_ sinks.NewestKeeper  = (*Sink)(nil)
-	_ sinks.Shareable     = (*Sink)(nil)
-	_ sinks.JobWarner     = (*Sink)(nil)
-	_ sinks.Locator       = (*Sink)(nil)
-	_ sinks.Lacking       = (*Sink)(nil)
-	_ condition.Source    = (*Sink)(nil)
-	_ commands.Sender     = (*Sink)(nil)
+	_ sinks.Broker         = (*Sink)(nil)
+	_ sinks.Reminder       = (*Sink)(nil)
+	_ sinks.CommandYielder = (*Sink)(nil)
+	_ sinks.Yielder        = (*Sink)(nil)
+	_ sinks.HistoryReader  = (*Sink)(nil)
+	_ sinks.NewestKeeper   = (*Sink)(nil)
+	_ sinks.Shareable      = (*Sink)(nil)
+	_ sinks.JobWarner      = (*Sink)(nil)
+	_ sinks.Locator        = (*Sink)(nil)
+	_ sinks.Lacking        = (*Sink)(nil)
+	_ condition.Source     = (*Sink)(nil)
+	_ commands.Sender      = (*Sink)(nil)
 )
 
 // maxRowsInFlight is how far the window for rows may grow if Options.InFlight is not set.

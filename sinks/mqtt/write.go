@@ -49,7 +49,10 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 		defer func() { s.overload.end(err, ctx.Err() != nil) }()
 
 		s.alertIndex = 0
-		for _, group := range s.topics.ByDestination(batches) { // alerts come first
+		defer func() { s.yieldsToCommands = false }()
+		groups := commandsFirst(s.topics.ByDestination(batches)) // alerts come first
+		for i, group := range groups {
+			s.yieldsToCommands = !slices.ContainsFunc(groups[i:], hasCommands)
 			if last := &group[len(group)-1]; len(last.Alerts) > 0 && !last.Resent {
 				s.alertIndex = last.Index
 			}
@@ -96,6 +99,9 @@ func (s *Sink) writeGroup(ctx context.Context, group []sinks.Batch) error {
 // refuses a forbidden topic by closing the connection. An error in writing alerts is attributed only if the same
 // message fails each time.
 func (s *Sink) attributeToTable(ctx context.Context, table string, err error) error {
+	if _, isAttributed := sinks.FailedTable(err); isAttributed { // to commands that have overtaken the table
+		return err
+	}
 	if (table == sinks.Alerts && !errors.Is(err, mqttclient.ErrEachTime)) || ctx.Err() != nil {
 		return err
 	}

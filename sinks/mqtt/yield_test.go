@@ -9,6 +9,7 @@ import (
 
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
+	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/sinks"
@@ -43,4 +44,21 @@ func TestRowsYieldToAlerts(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
+}
+
+func TestRowsYieldToCommands(t *testing.T) {
+	suite.Part(t, "mqtt")
+	f, row := sharing(t, false, engine.TableInfo{Name: "on"}, engine.TableInfo{Name: "off"})
+	rows := row("bulk", 1)
+	rows.Table.Destinations.MQTTTopic = "to/all/rows"
+	rows.Table.Destinations.MQTTLate = true
+	on := row("on", 2)
+	waiting := []sinks.Batch{row("off", 3)}
+
+	f.sink.SetOvertake(func(uint64, func([]alert.Transition) error) error { return nil })
+	f.sink.SetOvertakeCommands(func(write func([]sinks.Batch) error) error {
+		defer func() { waiting = nil }()
+		return write(waiting)
+	})
+	f.expect("a=on a=off all/rows=bulk", rows, on)
 }

@@ -61,6 +61,7 @@ type Sink struct {
 	TableCursors     sinks.TableCursors
 	Verifier         sinks.Verifier
 	Yielder          sinks.Yielder
+	CommandYielder   sinks.CommandYielder
 }
 
 // Of detects the capabilities of a sink. It returns a *Sink unchanged.
@@ -114,6 +115,7 @@ func Of(s sinks.Sink) *Sink {
 		Stamper:          as[sinks.Stamper](s, nil),
 		TableCursors:     as[sinks.TableCursors](s, nil),
 		Verifier:         as[sinks.Verifier](s, nil),
+		CommandYielder:   as[sinks.CommandYielder](s, nil),
 		Yielder:          as[sinks.Yielder](s, nil),
 	}
 }
