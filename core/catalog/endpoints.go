@@ -15,11 +15,13 @@ import (
 	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
 	"signalbox/internal/errcode"
 	"signalbox/sinks"
 )
 
-// checkEndpoints refuses a new or edited table whose endpoint this node lacks, or whose URL it cannot fill.
+// checkEndpoints refuses a new or edited table whose endpoint this node lacks, whose URL it cannot fill, or whose
+// rows the receiver cannot keep.
 func (c *Catalog) checkEndpoints(p *engine.Plan) error {
 	var mistakes []error
 	for _, t := range plannedTables(p) {
@@ -41,6 +43,16 @@ func (c *Catalog) checkEndpoints(p *engine.Plan) error {
 				mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: the URL of the endpoint %s has {%s}, "+
 					"and the query has no such column: select it, or rename one with AS", t.Name, name, column))
 			}
+		}
+
+		// A table that had such a flaw before only gets a warning, so that it can still be edited.
+		was := p.Was.Find(t.Name)
+		r := p.Next.Find(t.Name)
+		if text := c.movingURL(p.Next, r); text != "" && c.movingURL(p.Was, was) == "" {
+			mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: %s", t.Name, text))
+		}
+		if text := p.Next.AmbiguousPoints(r); text != "" && r.Destinations.Endpoint.Tags == "" && p.Was.AmbiguousPoints(was) == "" {
+			mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: %s", t.Name, text))
 		}
 	}
 	return errors.Join(mistakes...)
@@ -73,21 +85,31 @@ func planEndpoint(p *engine.Plan, step *ddl.Step, t *sinks.Table) {
 	}
 }
 
-// warnOfURL warns if the placeholders in an endpoint's URL can keep retractions from being delivered.
+// warnOfURL warns of a stored table whose rows can move to another URL.
 func (c *Catalog) warnOfURL(p *engine.Plan, t *sinks.Table) {
-	to := t.Destinations
-	r := p.Next.Find(t.Name)
-	sink := c.sinks().Find(to.Endpoint.Name)
+	if text := c.movingURL(p.Next, p.Next.Find(t.Name)); text != "" {
+		p.Warn(ddl.KindStreaming, t.Name, text)
+	}
+}
+
+// movingURL explains how a revision or a retraction of a JSON row can go to another URL than the row did, or returns "".
+// r may be nil.
+func (c *Catalog) movingURL(in *ddl.Catalog, r *ddl.Relation) string {
+	if r == nil || !r.Destinations.SendsJSON() || r.Changelog == plan.AppendOnly {
+		return ""
+	}
+	sink := c.sinks().Find(r.Destinations.Endpoint.Name)
 	if sink == nil || sink.Endpoint == nil {
-		return
+		return ""
 	}
 
 	for _, column := range sink.Endpoint.Columns() {
-		if to.EndpointRetracts() && !containsName(t.RowKey.Fixed, column) && p.Next.MayRetract(r) {
-			p.Warn(r.Kind, t.Name, fmt.Sprintf("`%s` is in the URL of the endpoint %s, but not in the table's key, so a "+
-				"retraction can be refused, or go to another URL than its row: use key columns in the URL", column, sink.Name()))
+		if ddl.Ordinal(r.Schema, column) >= 0 && !containsName(in.RowKey(r).Fixed, column) {
+			return fmt.Sprintf("`%s` is in the URL of the endpoint %s, but not in the table's key, so a row would stay at its "+
+				"former URL when that value changes: group by it, or take it out of the URL", column, sink.Name())
 		}
 	}
+	return ""
 }
 
 // warnOfFormerEndpoint reports rows that wait for an endpoint which was renamed in core.yaml before the table was edited.

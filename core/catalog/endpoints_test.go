@@ -88,6 +88,12 @@ func TestPoints(t *testing.T) {
 	} {
 		table, said := declareFor(t, engine.Level, asPoints+c.options, c.query)
 		point := fmt.Sprint(table.Point.Time, " ", table.Point.Tags)
+		if c.isAmbiguous && c.options == "" { // refused
+			_, listed, _ := strings.Cut(said, "error: table a: its time and tags (")
+			listed, _, _ = strings.Cut(listed, ")")
+			columns := strings.Split(listed, ", ")
+			point = fmt.Sprint(columns[0], " ", columns[1:])
+		}
 		if point != c.point || strings.Contains(said, "endpoint_tags") != c.isAmbiguous {
 			t.Errorf("%s%s: got %s, want %s; %s", c.query, c.options, point, c.point, said)
 		}
@@ -135,7 +141,8 @@ func TestApplyChecksEndpoints(t *testing.T) {
 		{asPoints, "SELECT time, site, room FROM STREAM air", "needs a field"},
 		{asPoints + ", endpoint_tags 'time'", readings, "is the timestamp"},
 		{asPoints, strings.Replace(hourly, "AS until", "AS time", 1), "called time"},
-		{"endpoint 'erp', mode 'update'", "SELECT kind, max(room) AS room FROM STREAM air GROUP BY kind HAVING count(*) < 9", "not in the table's key"},
+		{"endpoint 'erp', mode 'update'", "SELECT kind, max(room) AS room FROM STREAM air GROUP BY kind", "error: table a: `Room` is in the URL"},
+		{asPoints, "SELECT time, upper(site) AS site, room, co2 FROM STREAM air", "error: table a: its time and tags"},
 	} {
 		if _, said := declareFor(t, engine.Level, c.options, c.query); !strings.Contains(said, c.want) {
 			t.Errorf("%s: got %q, want %q", c.options, said, c.want)

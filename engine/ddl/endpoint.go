@@ -70,7 +70,7 @@ func endpointOptions() []option[Relation] {
 		{key: endpointFormat, since: feature.Endpoints, read: readEndpointFormat},
 		{key: endpointTags, since: feature.Endpoints, read: readEndpointTags},
 		{key: EndpointLate, since: feature.Endpoints, read: func(o sql.Option, r *Relation) error {
-			r.lateOptions.endpoint = true
+			r.payloadOptions.endpoint = true
 			return readBool(o, &r.Destinations.Endpoint.Late)
 		}},
 		{key: endpointMaxAge, since: feature.Endpoints, read: func(o sql.Option, r *Relation) error {
@@ -163,12 +163,22 @@ func (c *Catalog) EndpointWarnings(r *Relation) (warnings []string) {
 			"Send the rows as JSON, which has _deleted, if that matters", format, to.Endpoint.Name))
 	}
 
-	if point := r.Point(); r.hasPoints() && !c.pointIdentifiesRow(r, point) {
-		warnings = append(warnings, fmt.Sprintf("its time and tags (%s) are not known to identify a row, and points that "+
-			"share them overwrite each other: list the columns that tell rows apart in the option endpoint_tags",
-			strings.Join(append([]string{point.Time}, point.Tags...), ", ")))
+	if text := c.AmbiguousPoints(r); text != "" {
+		warnings = append(warnings, text)
 	}
 	return warnings
+}
+
+// AmbiguousPoints explains that two rows of a table may become the same point, or returns "". r may be nil.
+func (c *Catalog) AmbiguousPoints(r *Relation) string {
+	if r == nil || !r.hasPoints() || c.pointIdentifiesRow(r, r.Point()) {
+		return ""
+	}
+
+	point := r.Point()
+	return fmt.Sprintf("its time and tags (%s) are not known to identify a row, and points that share them overwrite "+
+		"each other: select the columns that tell rows apart, and list them in the option endpoint_tags",
+		strings.Join(append([]string{point.Time}, point.Tags...), ", "))
 }
 
 // MayRetract reports whether readings, or the passing of time, can take a row out of a table. It is for warnings, and
