@@ -393,6 +393,8 @@ var causedElsewhere = map[condition.Code][2]string{
 	condition.AlertStatesDropped: {"sinks/mqtt/remind_test.go", "TestDropped"},
 	condition.AlertTooLarge:      {"cmd/signalbox/e2e/commands_test.go", "TestCommandAndAlertTopics"},
 	condition.CommandUnsent:      {"cmd/signalbox/e2e/commands_test.go", "TestCommandAndAlertTopics"},
+	condition.CommandOvertaken:   {"sinks/mqtt/shared_test.go", "TestTablesSayWhetherTheyControlTheSameThing"},
+	condition.RetractionUnsent:   {"sinks/endpoint/retractions_test.go", "TestARetractedPointIsReported"},
 	condition.PublishDenied:      {"internal/mqttclient/publisher_test.go", "TestADeniedPublishIsReportedUntilItIsAllowed"},
 	condition.PublishUnconfirmed: {"internal/mqttclient/publisher_test.go", "TestADeniedPublishIsReportedUntilItIsAllowed"},
 	condition.TemplateFailing:    {"core/templates_test.go", "TestARunawayTemplateIsReportedUntilItIsCorrected"},

@@ -37,6 +37,8 @@ const (
 	HistoryUnwritable Code = "history_unwritable"
 	StateDiverged     Code = "state_diverged"
 	CommandUnsent     Code = "command_unsent"
+	CommandOvertaken  Code = "command_overtaken"
+	RetractionUnsent  Code = "retraction_unsent"
 	SourceFailing     Code = "source_failing"
 
 	// Class Blind.
@@ -192,6 +194,14 @@ var infoByCode = map[Code]Info{
 		Remedy: "Send it with `signalbox sinks sync mqtt --table NAME`, or leave the devices as they are with " +
 			"`signalbox sinks dismiss mqtt`. For an endpoint, write its name in place of `mqtt`. " +
 			"The next row of a topic also ends it."},
+	CommandOvertaken: {Class: Wrong, Kind: Event,
+		Meaning: "Two tables that wait differently share a topic or URL, and an older command has followed a newer one.",
+		Remedy: "Check the device. Then give both tables the option `controls`: the same value if they command the same " +
+			"thing, and otherwise different values."},
+	RetractionUnsent: {Class: Wrong, Kind: Event,
+		Meaning: "A repair or a refresh has retracted rows that an endpoint keeps, because line protocol cannot retract a " +
+			"point, or because `omit_fields` has `_deleted`.",
+		Remedy: "Delete the table's rows of the time in the message at the receiver, and run the sync command in the message."},
 	SourceFailing: {Class: Wrong, After: 5 * time.Minute,
 		Meaning: "Polls of a static table's source fail, so readings join outdated rows. It notifies after three polls.",
 		Remedy:  "Remove the cause in the message. The poll is retried automatically."},

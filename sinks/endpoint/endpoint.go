@@ -115,6 +115,8 @@ type Sink struct {
 	// troubleTime is maxTroubleTime, except in tests.
 	troubleTime time.Duration
 
+	retractions retractions
+
 	// syncFailure is the error of the last Reconcile, which sends the unsent commands. It is nil after a success.
 	syncFailure atomic.Pointer[error]
 }

@@ -52,7 +52,7 @@ func (s *Sink) Reconcile(ctx context.Context, hasAll func(table string) bool) er
 
 // Conditions implements condition.Source.
 func (s *Sink) Conditions() []condition.Condition {
-	list := s.topics.Conditions()
+	list := append(s.topics.Conditions(), s.retractions.conditions(s.opt.Name)...)
 	if err := s.syncFailure.Load(); err != nil {
 		list = append(list, condition.New(condition.SinkAdvice, "", "Unsent commands wait for the endpoint %s: %v",
 			s.opt.Name, *err))

@@ -74,6 +74,7 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 		case err == nil:
 			refused = s.refused
 			s.outcomes.forget(s.written)
+			s.retractions.note(batches, s.opt.OmitFields)
 		case s.outcomes.settled > settled && !errors.Is(err, errWebPage):
 			err = partialError{err}
 		}
