@@ -118,8 +118,52 @@ func (c *Catalog) checkPayloads(p *engine.Plan) error {
 			}
 		}
 	}
+	return errors.Join(append(mistakes, c.checkSharedTopics(p))...)
+}
+
+// checkSharedTopics refuses a new pair of tables that share a topic and wait differently, unless both say what they
+// control. warnOfSharedTopics covers the pairs that existed before.
+func (c *Catalog) checkSharedTopics(p *engine.Plan) error {
+	if c.Level == nil || c.needs(ddl.Controls, feature.ControlledThings) != nil {
+		return nil
+	}
+
+	var mistakes []error
+	tables := commandTables(p.Next)
+	for i, a := range tables {
+		for _, b := range tables[:i] {
+			if lacksControls(p.Next, a, b) && !lacksControls(p.Was, p.Was.Find(a.Name), p.Was.Find(b.Name)) {
+				mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: it can share a topic with %s, and their "+
+					"rows do not wait equally long, as for a DELAY, a lead or a session: %s", a.Name, b.Name, declareControls))
+			}
+		}
+	}
 	return errors.Join(mistakes...)
 }
+
+const declareControls = "give both the option controls. If they command the same thing, use the same value, such as " +
+	"controls 'pump', which drops a command after a newer one. If not, use different values, which sends every command"
+
+func commandTables(c *ddl.Catalog) []*ddl.Relation {
+	return slices.DeleteFunc(slices.Clone(c.Relations), func(r *ddl.Relation) bool {
+		return !r.Destinations.IsCommand() && !r.Destinations.IsEndpointCommand()
+	})
+}
+
+// lacksControls reports whether two tables share a topic, differ only in how they wait, and do not both say what they
+// control. a and b may be nil.
+func lacksControls(c *ddl.Catalog, a, b *ddl.Relation) bool {
+	if a == nil || b == nil || !shareCommandTopic(a.Destinations, b.Destinations) {
+		return false
+	}
+
+	first := c.Dating(a)
+	second := c.Dating(b)
+	return areComparable(first, second) && first.Wait != second.Wait && (first.Controls == "" || second.Controls == "")
+}
+
+// areComparable reports whether the times of two tables mean the same.
+func areComparable(a, b ddl.Dating) bool { return a.Column != "" && a.WithoutWait() == b.WithoutWait() }
 
 // undeclaredOptions returns the options that a table needs and lacks; see ddl.Origins. r may be nil.
 func (c *Catalog) undeclaredOptions(in *ddl.Catalog, r *ddl.Relation) (options []string) {
@@ -141,23 +185,20 @@ func (c *Catalog) undeclaredOptions(in *ddl.Catalog, r *ddl.Relation) (options [
 	return options
 }
 
-// warnOfSharedTopics reports tables of commands that can write to one topic, but whose times cannot be compared.
+// warnOfSharedTopics reports tables of commands that can write to one topic, but whose order is not known.
 func warnOfSharedTopics(p *engine.Plan) {
 	isPlanned := func(r *ddl.Relation) bool {
 		return slices.ContainsFunc(p.Steps, func(s ddl.Step) bool { return s.Kind == r.Kind && s.Name == r.Name })
 	}
-	tables := slices.DeleteFunc(slices.Clone(p.Next.Relations), func(r *ddl.Relation) bool {
-		return !r.Destinations.IsCommand() && !r.Destinations.IsEndpointCommand()
-	})
+	tables := commandTables(p.Next)
 
 	for i, a := range tables {
 		for _, b := range tables[:i] {
 			if !shareCommandTopic(a.Destinations, b.Destinations) {
 				continue
 			}
-			remedy := remedyForOrder(p.Next.Dating(a), p.Next.Dating(b))
 			risk := riskOfSharing(p.Next, a, b)
-			if remedy == "" || risk == "" {
+			if risk == "" {
 				continue
 			}
 
@@ -169,8 +210,7 @@ func warnOfSharedTopics(p *engine.Plan) {
 				other = a
 			}
 			if isPlanned(own) {
-				p.Warn(own.Kind, own.Name,
-					fmt.Sprintf("it can share a topic with %s, and %s: %s, or use one table", other.Name, risk, remedy))
+				p.Warn(own.Kind, own.Name, fmt.Sprintf("it can share a topic with %s, and %s", other.Name, risk))
 			}
 		}
 	}
@@ -185,36 +225,26 @@ func shareEndpoint(a, b ddl.Destinations) bool {
 	return a.IsEndpointCommand() && b.IsEndpointCommand() && a.Endpoint.Name == b.Endpoint.Name
 }
 
-// riskOfSharing says what can go wrong if two tables without a common order share a topic. It returns "" if nothing
-// can. If each table waits for a fixed time, the sink can still order constant payloads, such as ON and OFF, and
-// retained payloads.
+// riskOfSharing says what can go wrong if two tables share a topic, and how to prevent it. It returns "" if nothing
+// can. If each table waits for a fixed time, the sink can order constant payloads, such as ON and OFF, and retained
+// payloads even without the option controls.
 func riskOfSharing(c *ddl.Catalog, a, b *ddl.Relation) string {
+	const canFollow = "an older payload of one can follow a newer one of the other: "
 	first := c.Dating(a)
 	second := c.Dating(b)
 	waitsAreFixed := first.WaitsFixedTime() && second.WaitsFixedTime()
-	first.Wait = second.Wait // compare everything but the wait
-	areComparable := waitsAreFixed && remedyForOrder(first, second) == ""
 	areRetained := a.Destinations.MQTTRetain && b.Destinations.MQTTRetain && !shareEndpoint(a.Destinations, b.Destinations)
+	areUnrelated := first.Controls != "" && second.Controls != "" && first.Controls != second.Controls
 
 	switch {
-	case areComparable && a.HasConstantPayload() && b.HasConstantPayload():
+	case areUnrelated:
 		return ""
-	case areComparable && areRetained:
-		return "a retained payload that has waited is dropped if the other table has sent a newer one meanwhile"
+	case !areComparable(first, second):
+		return canFollow + "let both read the same stream and select the same time column, or use one table"
+	case !lacksControls(c, a, b), waitsAreFixed && a.HasConstantPayload() && b.HasConstantPayload():
+		return ""
+	case waitsAreFixed && areRetained:
+		return "a retained payload that has waited is dropped if the other table has sent a newer one meanwhile: " + declareControls
 	}
-	return "an older payload of one can follow a newer one of the other"
-}
-
-// remedyForOrder says how two tables can get a common order for their commands. It returns "" if they already have one.
-func remedyForOrder(a, b ddl.Dating) string {
-	waitAlike := a.Wait == b.Wait
-	a.Wait = b.Wait // compare everything but the wait
-	switch {
-	case a.Column == "" || a != b:
-		return "let both read the same stream and select the same time column"
-	case !waitAlike:
-		return "their rows do not wait equally long, as for a DELAY, a lead or a session. If the order matters, " +
-			"give both the same DELAY and window, let both read one table that does the waiting"
-	}
-	return ""
+	return canFollow + declareControls
 }

@@ -10,6 +10,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/engine"
 	"signalbox/internal/condition"
+	"signalbox/internal/feature"
 	"signalbox/sinks"
 	"signalbox/sinks/commands"
 )
@@ -109,28 +110,50 @@ func TestTablesShareTheOrderOfATopicOnlyIfTheyWaitAlike(t *testing.T) {
 			}
 
 			options := fmt.Sprintf("mqtt_topic 'to/{bus}', payload 'command', mqtt_retain '%t'", c.name == "retained")
-			table := "CREATE STREAMING TABLE %s OPTIONS (" + options + ") AS %s;\n"
-			script := bus + "CREATE STREAMING TABLE ahead AS " + lookingAhead + ";\n" +
-				fmt.Sprintf(table, "a", c.a) + fmt.Sprintf(table, "b", c.b)
-			applied, err := cat.Apply(t.Context(), Request{Files: []File{Text("a.sql", script)}})
-			if err != nil {
-				t.Fatal(err)
+			apply := func(declaration string) (warning string, err error) {
+				table := "CREATE STREAMING TABLE %s OPTIONS (" + options + declaration + ") AS %s;\n"
+				script := bus + "CREATE STREAMING TABLE ahead AS " + lookingAhead + ";\n" +
+					fmt.Sprintf(table, "a", c.a) + fmt.Sprintf(table, "b", c.b)
+				applied, err := cat.Apply(t.Context(), Request{Files: []File{Text("a.sql", script)}})
+				if err != nil {
+					return "", err
+				}
+				return applied.Steps[len(applied.Steps)-1].Warning, nil
+			}
+
+			if _, err := apply(""); (err == nil) != c.shared || (err != nil && !strings.Contains(err.Error(), "controls 'pump'")) {
+				t.Errorf("without controls: %v", err)
+			}
+			if warning, err := apply(", controls 'fan'"); err != nil || strings.Contains(warning, "share a topic") {
+				t.Fatalf("with controls: %q, %v", warning, err)
 			}
 
 			tables := cat.State.Tables()
 			a, b := tables[len(tables)-2].Dating, tables[len(tables)-1].Dating
-			if shared := a == b && a.Column != ""; shared != c.shared {
+			if shared := a == b && a.Column != ""; shared != c.shared || a.Controls != "fan" {
 				t.Errorf("%+v and %+v", a, b)
 			}
-			warning := fmt.Sprint(applied.Steps[len(applied.Steps)-1].Warning)
-			alternatives := slices.Contains([]string{"a delay", "different delays", "a window"}, c.name)
-			if strings.Contains(warning, "it can share a topic with a") == (c.shared || alternatives) {
-				t.Errorf("warning: %q", warning)
-			}
-			if strings.Contains(warning, "is dropped") != (c.name == "retained") {
-				t.Errorf("the wrong risk: %q", warning)
-			}
 		})
+	}
+}
+
+func TestAStoredPairWithoutControlsOnlyGetsAWarning(t *testing.T) {
+	const script = bus + `
+		CREATE STREAMING TABLE a OPTIONS (mqtt_topic 'to/{bus}', payload 'p') AS SELECT time, bus, passengers AS p FROM STREAM bus;
+		CREATE STREAMING TABLE b OPTIONS (mqtt_topic 'to/{bus}', payload 'p') AS SELECT time, bus, %d AS p FROM STREAM bus
+		QUALIFY passengers <> lead(passengers) OVER (PARTITION BY bus ORDER BY time)`
+	cluster, cat := newCluster(t)
+	cat.Level = cluster.Level
+	cat.Sinks = []sinks.Sink{broker{}}
+
+	for _, level := range []int{feature.ControlledThings.Level() - 1, engine.Level} {
+		if _, err := cat.submit(t.Context(), fsm.RaiseItem(level)); err != nil {
+			t.Fatal(err)
+		}
+		applied, err := cat.Apply(t.Context(), Request{Files: []File{Text("a.sql", fmt.Sprintf(script, level))}})
+		if err != nil || !strings.Contains(fmt.Sprint(applied.Steps), "give both the option controls") {
+			t.Fatalf("level %d: %+v, %v", level, applied, err)
+		}
 	}
 }
 

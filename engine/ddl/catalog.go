@@ -116,8 +116,8 @@ type Relation struct {
 	shape      Shape
 
 	Destinations Destinations
-	// lateOptions says whether the table sets mqtt_late and endpoint_late, be it to their default; see Origins.
-	lateOptions lateOptions
+	// payloadOptions has what the table says about its payloads, beyond Destinations.
+	payloadOptions payloadOptions
 }
 
 // Document is a declaration that the engine stores as text, such as an alert receiver or a dashboard page. Its kind and

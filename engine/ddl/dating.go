@@ -24,6 +24,16 @@ type Dating struct {
 	// Where the wait depends on the readings, as for lead, Wait names the table, so that only its readers can have the
 	// same value.
 	Wait string
+	// Controls is the option controls, or "". Of two tables that differ in Wait, only the user knows whether a command of
+	// one replaces those of the other. It does if both control the same thing.
+	Controls string
+}
+
+// WithoutWait returns what two tables must share so that their timestamps mean the same.
+func (d Dating) WithoutWait() Dating {
+	d.Wait = ""
+	d.Controls = ""
+	return d
 }
 
 // Dating describes a table with mqtt_topic or endpoint, whose inputs are in the catalog.
@@ -57,6 +67,7 @@ func (c *Catalog) Dating(r *Relation) (d Dating) {
 	d.Streams = strings.Join(streams, ", ")
 
 	d.Wait = c.waitOf(r, i)
+	d.Controls = r.payloadOptions.controls
 	return d
 }
 

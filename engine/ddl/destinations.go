@@ -94,7 +94,7 @@ func destinationOptions() []option[Relation] {
 			return readBool(o, &r.Destinations.MQTTRetain)
 		}},
 		{key: MQTTLate, read: func(o sql.Option, r *Relation) error {
-			r.lateOptions.mqtt = true
+			r.payloadOptions.mqtt = true
 			return readBool(o, &r.Destinations.MQTTLate)
 		}},
 		{key: kafkaTopic, read: readKafkaTopic},
@@ -108,6 +108,7 @@ func destinationOptions() []option[Relation] {
 			r.Destinations.Payload, err = resultColumn(o, o.Value, r.Schema)
 			return err
 		}},
+		{key: Controls, since: feature.ControlledThings, read: readControls},
 		{key: writeFrom, since: feature.OwnedRows, read: readWriteFrom},
 		{key: "cassandra_nulls", since: feature.OwnedRows, read: readCassandraNulls},
 		{key: "cassandra_ttl", since: feature.OwnedRows, read: readCassandraTTL},
@@ -125,6 +126,7 @@ var prerequisites = map[string][]string{
 	mqttMaxAge:        {mqttTopic},
 	"kafka_key":       {kafkaTopic},
 	"payload":         {mqttTopic, kafkaTopic},
+	Controls:          {"payload"},
 	writeFrom:         {cassandraTable, kafkaTopic},
 	"cassandra_nulls": {cassandraTable},
 	"cassandra_ttl":   {cassandraTable},

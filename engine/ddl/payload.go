@@ -2,9 +2,11 @@ package ddl
 
 import (
 	"slices"
+	"strings"
 
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/engine/sql"
 )
 
 // HasConstantPayload reports a streaming table whose query selects a literal as its payload, such as 'ON'.
@@ -32,7 +34,22 @@ const (
 	EndpointLate = "endpoint_late"
 )
 
-type lateOptions struct{ mqtt, endpoint bool }
+// Controls is the option that names what a table's commands act on; see Dating.Controls.
+const Controls = "controls"
+
+type payloadOptions struct {
+	// mqtt and endpoint say whether the table sets mqtt_late and endpoint_late, be it to their default; see Origins.
+	mqtt, endpoint bool
+	controls       string
+}
+
+func readControls(o sql.Option, r *Relation) error {
+	r.payloadOptions.controls = strings.ToLower(strings.TrimSpace(o.Value))
+	if r.payloadOptions.controls == "" {
+		return Errorf(o.ValuePos, "INVALID_OPTION", "controls names what the table's commands act on, such as 'pump'")
+	}
+	return nil
+}
 
 // Origins says which devices the payloads of a table come from. If those of several devices share a topic or a URL, they
 // are either events, which must all arrive, or commands for one actuator, of which an older one must not follow a newer
@@ -40,7 +57,7 @@ type lateOptions struct{ mqtt, endpoint bool }
 type Origins struct {
 	columns []string // the columns that tell the devices apart
 	unnamed bool     // there are several devices, and no columns tell them apart
-	written lateOptions
+	written payloadOptions
 }
 
 // Origins describes a table with a payload, whose inputs are in the catalog.
@@ -60,7 +77,7 @@ func (c *Catalog) Origins(r *Relation) Origins {
 
 	// An aggregation that selects its groups makes one series of several devices.
 	isGrouped := c.Classify(r).Rows != OfReading && (len(shape.Key) > 0 || len(shape.Entity) > 0)
-	return Origins{columns: shape.Entity, unnamed: !isGrouped && len(shape.Entity) < keyWidth, written: r.lateOptions}
+	return Origins{columns: shape.Entity, unnamed: !isGrouped && len(shape.Entity) < keyWidth, written: r.payloadOptions}
 }
 
 // AreUndeclared reports whether several devices share a topic or URL with these placeholders, and the table lacks the

@@ -47,7 +47,7 @@ func compareState(old, r *Relation, level int) (e Effect, reason string, m Conti
 	after := is.States()
 	sameOptions := old.Options == r.Options && old.Destinations == r.Destinations && old.overrides == r.overrides
 	if feature.At(level).Has(feature.DeclaredCommands) {
-		sameOptions = sameOptions && old.lateOptions == r.lateOptions
+		sameOptions = sameOptions && old.payloadOptions == r.payloadOptions
 	}
 	if feature.At(level).Has(feature.DefaultRepairs) && old.DeclaresLateness != r.DeclaresLateness {
 		sameOptions = false // even the default value closes the rows

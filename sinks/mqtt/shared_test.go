@@ -1,6 +1,7 @@
 package mqtt
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,7 +65,7 @@ func sharing(t *testing.T, retain bool, tables ...engine.TableInfo) (*fans, func
 	for i, info := range tables {
 		tables[i] = engine.TableInfo{Name: info.Name, Kind: ddl.KindStreaming, Schema: commandSchema, Time: "time",
 			Destinations: options, ConstantPayload: info.ConstantPayload,
-			Dating: ddl.Dating{Streams: "air", Column: "time", Wait: info.Dating.Wait}}
+			Dating: ddl.Dating{Streams: "air", Column: "time", Wait: info.Dating.Wait, Controls: info.Dating.Controls}}
 	}
 	f.sink.SetNode(catalogNode{tables: tables})
 
@@ -100,6 +101,21 @@ func TestAnOlderCommandFollowsNoNewerAlternative(t *testing.T) {
 
 	f.expect("a=celsius", row("celsius", 40))
 	f.expect("a=off", row("off", 35))
+}
+
+func TestTablesSayWhetherTheyControlTheSameThing(t *testing.T) {
+	suite.Part(t, "mqtt")
+	for _, c := range []struct{ speed, off, want string }{{"pump", "pump", ""}, {"display", "pump", "a=off"}, {"", "", "a=off"}} {
+		f, row := sharing(t, false, engine.TableInfo{Name: "speed", Dating: ddl.Dating{Controls: c.speed}},
+			engine.TableInfo{Name: "off", Dating: ddl.Dating{Wait: "a watermark", Controls: c.off}})
+		f.expect("a=speed", row("speed", 20))
+		f.expect(c.want, row("off", 19))
+
+		isOvertaken := func(x condition.Condition) bool { return x.Code == condition.CommandOvertaken }
+		if slices.ContainsFunc(f.sink.Conditions(), isOvertaken) != (c.off == "") {
+			t.Errorf("%+v: %v", c, f.sink.Conditions())
+		}
+	}
 }
 
 func TestAnOlderComputedPayloadReplacesNoNewerRetainedOne(t *testing.T) {

@@ -28,6 +28,11 @@ type drops struct {
 	// mayBeEvents is set if several devices share a topic, and the table does not say that their payloads are commands.
 	mayBeEvents bool
 
+	// overtaken is the last topic on which a command has followed a newer one of a table that waits differently, and
+	// overtakenAt is when. It is set only if the tables do not say what they control.
+	overtaken   staleTopic
+	overtakenAt time.Time
+
 	// staleAt and tooOldAt are when a row was last dropped for each reason.
 	staleAt, tooOldAt time.Time
 	// repeatedAt is when the sink last restored a retained payload that mqtt_max_age might have dropped.
@@ -72,6 +77,11 @@ func (d *droppedRows) add(table string, more drops) {
 		sum.repeatedAt = more.repeatedAt
 	}
 
+	if more.overtaken.name != "" {
+		sum.overtaken = more.overtaken
+		sum.overtakenAt = time.Now()
+	}
+
 	if time.Since(sum.staleAt) >= reportDropsFor {
 		sum.staleTopics = nil
 	}
@@ -107,6 +117,13 @@ func (d *droppedRows) conditions(terms Terms) (list []condition.Condition) {
 				"because their %s had a newer one, most recently on %s. Unless readings were late, check the devices' "+
 				"clocks. To publish every command of the table, set %s 'true'",
 				sum.Stale, table, terms.Topic, sum.describeStale(table), terms.LateOption))
+		}
+
+		if time.Since(sum.overtakenAt) < reportDropsFor {
+			list = append(list, condition.New(condition.CommandOvertaken, "table "+table, "An older command of %s has followed "+
+				"a newer one of %s on %s. Give both tables the option controls: the same value if they command the same "+
+				"thing, such as controls 'pump', and otherwise different values", table, sum.overtaken.newerTable,
+				wording.Shorten(sum.overtaken.name, maxReportedTopicBytes)).At(sum.overtakenAt))
 		}
 
 		if time.Since(sum.repeatedAt) < reportDropsFor {

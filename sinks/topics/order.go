@@ -19,7 +19,8 @@ import (
 //
 //   - An order is a topicOrder: the newest row of each topic, for tables whose event times can be compared.
 //   - The siblings of a table share its order, and can publish to the same topics.
-//   - Its rivals are the orders of tables that differ only in how long they wait before they emit a row.
+//   - Its rivals are the orders of tables that differ only in how long they wait before they emit a row, or in
+//     what they control.
 //   - The rows in memory are a table's recent rows in the engine. The store is results.db, which has older ones too.
 
 // maxTopics bounds the topics that one topicOrder remembers. Beyond it, the order starts empty, and topics are looked
@@ -73,12 +74,13 @@ func (s *Tracker) orderKeyOf(t *sinks.Table, dating ddl.Dating) orderKey {
 	return orderKey{table: t.Name, template: options.Template, time: orderColumn(t)}
 }
 
-// rivalsOf returns the other orders whose keys differ from the table's only in ddl.Dating.Wait. Their tables wait
-// differently before they emit a row, such as for a watermark, but may still make its commands stale. See supersededBy.
+// rivalsOf returns the other orders whose keys differ from the table's only in what they wait for, such as a
+// watermark, or in what they control. They may still make its commands stale. See supersededBy.
 func (s *Tracker) rivalsOf(d *tableTopics) (orders []*topicOrder) {
 	own := s.orderKeyOf(&d.table, d.dating)
+	own.dating = own.dating.WithoutWait()
 	for key, order := range s.orders { // unordered: any of them can make a command stale
-		key.dating.Wait = own.dating.Wait
+		key.dating = key.dating.WithoutWait()
 		if key == own && order != d.topicOrder {
 			orders = append(orders, order)
 		}

@@ -197,20 +197,40 @@ func (w *pendingWrite) add(c candidate) {
 	}
 }
 
-// supersededBy reports whether a table that waits differently has a newer command, which makes c stale although the two
-// tables have separate orders. It returns the name of that table.
+// supersededBy reports whether a rival table has a newer command, which makes c stale although the two tables have
+// separate orders. It returns the name of that table.
 //
-// A command that has not waited is older only if its reading was late, so it is stale. A command that has waited is
-// older than most commands of a table that sends something else, such as a temperature. It is therefore stale only
-// among alternatives: constants such as ON and OFF, or payloads that replace each other as the retained message.
+// The option controls decides. Tables from before that option lack it, and the following rules apply to them. A command
+// that has not waited longer is older only if its reading was late, so it is stale. A command that has waited is older
+// than most commands of a table that sends something else, such as a temperature. It is therefore stale only among
+// alternatives: constants such as ON and OFF, or payloads that replace each other as the retained message. Otherwise
+// it is published, and reported.
 func (w *pendingWrite) supersededBy(name string, c candidate) (table string, found bool) {
 	d := c.owner
+	follows := ""
 	for _, order := range w.rivals[d] {
 		other := order.current(name)
-		alternatives := w.tables.areAlternatives(d.table.Name, other.table) && d.dating.WaitsFixedTime()
-		if other.time > c.time && (d.dating.Wait == "" || alternatives) {
+		if other.time <= c.time {
+			continue
+		}
+
+		own, rival := d.dating, w.tables.dating[other.table]
+		if own.Controls != "" && rival.Controls != "" {
+			if own.Controls == rival.Controls {
+				return other.table, true
+			}
+			continue
+		}
+
+		alternatives := w.tables.areAlternatives(d.table.Name, other.table) && own.WaitsFixedTime()
+		if own.Wait == "" || own.Wait == rival.Wait || alternatives {
 			return other.table, true
 		}
+		follows = other.table
+	}
+
+	if follows != "" && !c.isTooOld(w.now) {
+		w.dropped[d.table.Name].overtaken = staleTopic{name: name, newerTable: follows}
 	}
 	return "", false
 }
