@@ -200,6 +200,7 @@ var testsOf = map[string][]string{
 	"sinks/sinktest": {"sinks/exampledb"},
 
 	"core/recompute/matrix": {"sinks/sqlite", "sinks/mqtt", "sinks/endpoint"},
+	"core/deliver":          {"sinks/endpoint"}, // lanes are a protocol between the two
 
 	"core":                   {"sinks/sqlite", "sinks/endpoint", "edge", "edge/decode", "edge/source"}, // a real results.db and a real agent
 	"cmd/signalbox/discover": {"core", "core/catalog"},

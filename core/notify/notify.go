@@ -68,7 +68,6 @@ type Notifier struct {
 	opts   Options
 	client *service.Client
 
-
 	mu      sync.Mutex
 	workers []*worker         // the workers of the current leadership term, sorted by name
 	parsed  map[string]parsed // by receiver name
