@@ -46,6 +46,9 @@ func checkCommand() *cobra.Command {
 				return err
 			}
 			p, err := catalog.Plan(eng, files)
+			if err == nil {
+				err = catalog.CheckOutputs(p)
+			}
 			if err != nil {
 				return printErrors(c.ErrOrStderr(), err)
 			}

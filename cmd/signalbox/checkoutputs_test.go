@@ -31,3 +31,20 @@ func TestCheckOfOutputs(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckRefusesPointsThatOverwriteEachOther(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "p.sql")
+	const script = `CREATE STREAM air (time TIMESTAMP, room STRING, co2 DOUBLE) OPTIONS (key 'room');
+		CREATE STREAMING TABLE t OPTIONS (endpoint 'e', endpoint_format 'line_protocol') AS
+		SELECT time, upper(room) AS room, co2 FROM STREAM air`
+	if err := os.WriteFile(file, []byte(script), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	if out, failure := command(t, "check", file); failure == "" || !strings.Contains(out+failure, "endpoint_tags") {
+		t.Errorf("a new table: %s%s", out, failure)
+	}
+	if out, failure := command(t, "check", "--running", file, file); failure != "" {
+		t.Errorf("a running table: %s%s", out, failure)
+	}
+}

@@ -118,16 +118,19 @@ func (c *Catalog) checkPayloads(p *engine.Plan) error {
 			}
 		}
 	}
-	return errors.Join(append(mistakes, c.checkSharedTopics(p))...)
+	if c.Level != nil && feature.At(c.Level()).Has(feature.ControlledThings) {
+		mistakes = append(mistakes, checkSharedTopics(p))
+	}
+	return errors.Join(mistakes...)
 }
+
+// CheckOutputs refuses the new tables of a plan that apply would refuse for their points or topics. Plan accepts them,
+// because it also loads the tables that a cluster has stored before.
+func CheckOutputs(p *engine.Plan) error { return errors.Join(checkPoints(p), checkSharedTopics(p)) }
 
 // checkSharedTopics refuses a new pair of tables that share a topic and wait differently, unless both say what they
 // control. warnOfSharedTopics covers the pairs that existed before.
-func (c *Catalog) checkSharedTopics(p *engine.Plan) error {
-	if c.Level == nil || c.needs(ddl.Controls, feature.ControlledThings) != nil {
-		return nil
-	}
-
+func checkSharedTopics(p *engine.Plan) error {
 	var mistakes []error
 	tables := commandTables(p.Next)
 	for i, a := range tables {

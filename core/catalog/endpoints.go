@@ -45,13 +45,21 @@ func (c *Catalog) checkEndpoints(p *engine.Plan) error {
 			}
 		}
 
-		// A table that had such a flaw before only gets a warning, so that it can still be edited.
-		was := p.Was.Find(t.Name)
-		r := p.Next.Find(t.Name)
-		if text := c.movingURL(p.Next, r); text != "" && c.movingURL(p.Was, was) == "" {
+		// A table that had this flaw before only gets a warning, so that it can still be edited.
+		if text := c.movingURL(p.Next, p.Next.Find(t.Name)); text != "" && c.movingURL(p.Was, p.Was.Find(t.Name)) == "" {
 			mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: %s", t.Name, text))
 		}
-		if text := p.Next.AmbiguousPoints(r); text != "" && r.Destinations.Endpoint.Tags == "" && p.Was.AmbiguousPoints(was) == "" {
+	}
+	return errors.Join(append(mistakes, checkPoints(p))...)
+}
+
+// checkPoints refuses a table whose points may overwrite each other, unless it lists its tags. A table that was
+// stored like that only gets a warning.
+func checkPoints(p *engine.Plan) error {
+	var mistakes []error
+	for _, t := range plannedTables(p) {
+		text := p.Next.AmbiguousPoints(p.Next.Find(t.Name))
+		if text != "" && t.Destinations.Endpoint.Tags == "" && p.Was.AmbiguousPoints(p.Was.Find(t.Name)) == "" {
 			mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: %s", t.Name, text))
 		}
 	}

@@ -42,7 +42,7 @@ func TestACommandIsStaleOnlyAfterOneOfATableThatWaitsAlike(t *testing.T) {
 
 	f.expect("a=on", row("on", 20, "a"))
 	f.expect("a=delayed b=delayed", row("delayed", 10, "a"), row("delayed", 11, "b"))
-	if got := f.sink.topics.Conditions(); len(got) > 0 {
+	if got := f.sink.topics.Conditions(); len(got) != 1 || got[0].Code != condition.CommandOvertaken {
 		t.Errorf("nothing was dropped, but: %v", got)
 	}
 

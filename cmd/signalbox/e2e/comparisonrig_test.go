@@ -46,6 +46,9 @@ type site struct {
 	sharesBroker bool // devices use the broker of the MQTT sink
 	gatesOutputs bool // the node reaches that broker through a brokerGate
 
+	// upgradeStep edits pipeline.sql as the changelog says, for a build that refuses to declare it anew. It may be nil.
+	upgradeStep *strings.Replacer
+
 	sides       [sideCount]*deployment
 	upgraded    bool
 	values      map[string]string // of the new build, by the key of the observation
@@ -141,7 +144,13 @@ func (s *site) startCore(retainedTables, settings string, agents ...string) {
 	s.each(func(d *deployment) {
 		d.node = d.start("core", "signalbox-core", "--config", d.path("site/core.yaml"), "--data-dir", d.path("core"))
 		d.awaitNode()
-		if status, out := d.cli("apply", "site/pipeline.sql", "site/rules.yaml", "site/receivers.yaml"); status != 0 {
+		apply := []string{"apply", "site/pipeline.sql", "site/rules.yaml", "site/receivers.yaml"}
+		status, out := d.cli(apply...)
+		if status != 0 && s.upgradeStep != nil {
+			d.write("site/pipeline.sql", s.upgradeStep.Replace(d.read("site/pipeline.sql")))
+			status, out = d.cli(apply...)
+		}
+		if status != 0 {
 			d.t.Fatalf("%s build: apply: %s", d.label, out)
 		}
 	})

@@ -23,6 +23,8 @@ import (
 // while.
 func greenhouseSite(s *site) {
 	s.gatesOutputs = true
+	s.upgradeStep = strings.NewReplacer("temperatures OPTIONS (", "temperatures OPTIONS (controls 'temperature', ",
+		"heating OPTIONS (", "heating OPTIONS (controls 'mode', ")
 	s.startCore("", "", "gateway")
 	s.each(func(d *deployment) {
 		d.write("site/signs.yaml", strings.ReplaceAll(d.read("site/signs.yaml"), "BROKER", d.gate.addr))
