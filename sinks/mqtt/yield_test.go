@@ -49,16 +49,20 @@ func TestRowsYieldToAlerts(t *testing.T) {
 func TestRowsYieldToCommands(t *testing.T) {
 	suite.Part(t, "mqtt")
 	f, row := sharing(t, false, engine.TableInfo{Name: "on"}, engine.TableInfo{Name: "off"})
-	rows := row("bulk", 1)
-	rows.Table.Destinations.MQTTTopic = "to/all/rows"
-	rows.Table.Destinations.MQTTLate = true
-	on := row("on", 2)
-	waiting := []sinks.Batch{row("off", 3)}
+	rows := func(time byte) sinks.Batch {
+		b := row("bulk", time)
+		b.Table.Destinations.MQTTTopic = "to/all/rows"
+		b.Table.Destinations.MQTTLate = true
+		return b
+	}
+	f.expect("a=on all/rows=bulk", rows(1), row("on", 2))
 
+	earlier := rows(3)
+	waiting := []sinks.Batch{row("off", 4)}
 	f.sink.SetOvertake(func(uint64, func([]alert.Transition) error) error { return nil })
 	f.sink.SetOvertakeCommands(func(write func([]sinks.Batch) error) error {
 		defer func() { waiting = nil }()
 		return write(waiting)
 	})
-	f.expect("a=on a=off all/rows=bulk", rows, on)
+	f.expect("a=off all/rows=bulk", earlier)
 }
