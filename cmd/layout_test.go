@@ -195,12 +195,11 @@ func init() {
 
 // testsOf lists further imports for the tests of one package. discover's run its output as a core would.
 var testsOf = map[string][]string{
-	"core/deliver": {"sinks/sqlite"}, // resending reads a real results.db
+	"core/deliver": {"sinks/sqlite", "sinks/endpoint"}, // resending reads a real results.db, and lanes need a real endpoint
 
 	"sinks/sinktest": {"sinks/exampledb"},
 
 	"core/recompute/matrix": {"sinks/sqlite", "sinks/mqtt", "sinks/endpoint"},
-	"core/deliver":          {"sinks/endpoint"}, // lanes are a protocol between the two
 
 	"core":                   {"sinks/sqlite", "sinks/endpoint", "edge", "edge/decode", "edge/source"}, // a real results.db and a real agent
 	"cmd/signalbox/discover": {"core", "core/catalog"},
