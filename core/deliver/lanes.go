@@ -134,7 +134,8 @@ func (l *laneDriver) write(ctx context.Context, batches []sinks.Batch, upTo uint
 func (l *laneDriver) hold(waiting sinks.Waiting) {
 	for _, lane := range waiting {
 		h := l.held[lane.Lane]
-		if h == nil {
+		isNew := h == nil
+		if isNew {
 			if lane.Err != nil && !l.tables()[lane.Table] {
 				l.w.logTable(slog.LevelWarn, lane.Table, fmt.Sprintf("rows wait while those for other URLs continue: %v", lane.Err))
 			}
@@ -142,7 +143,7 @@ func (l *laneDriver) hold(waiting sinks.Waiting) {
 			l.w.withStatus(func(*Status) { l.held[lane.Lane] = h })
 		}
 
-		if lane.From-1 > h.upTo || h.upTo == 0 {
+		if isNew || lane.From-1 > h.upTo {
 			l.advance(h, lane.From-1)
 			l.markHeld(lane.Lane, h)
 		}

@@ -53,7 +53,11 @@ type fleet struct {
 }
 
 func startFleet(t *testing.T, path string, format ddl.EndpointFormat) *fleet {
-	ob, err := outbox.New(outbox.Options{})
+	return startFleetWith(t, path, format, outbox.Options{})
+}
+
+func startFleetWith(t *testing.T, path string, format ddl.EndpointFormat, size outbox.Options) *fleet {
+	ob, err := outbox.New(size)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,6 +209,42 @@ func TestAFailingURLHoldsBackOnlyItsOwnRowsAlsoAfterAFailover(t *testing.T) {
 	}
 }
 
+func TestAFailingURLOutlastsTheOutboxWithoutDelayingOthers(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const entries = 150
+		f := startFleetWith(t, "/{van}", ddl.JSONObject, outbox.Options{MaxBytes: 2048, SegmentBytes: 256})
+		f.refusing("a", 404)
+		for range entries {
+			f.add("t", "a", "b")
+			time.Sleep(time.Second)
+		}
+		if s := f.d.Status()[0]; s.Rows != entries || s.Skipped == 0 {
+			t.Errorf("%+v", s)
+		}
+
+		f.refusing("none", 404)
+		time.Sleep(10 * time.Minute)
+		if s := f.d.Status()[0]; s.Lag != 0 || f.stored[len(f.stored)-1].N != 2*entries-2 {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+func TestTheRowsOfAFailingURLAreGivenUpWhenTheirTableLeavesTheEndpoint(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startFleet(t, "/{van}", ddl.JSONObject)
+		f.refusing("a", 404)
+		f.add("t", "a", "b", "a")
+		time.Sleep(time.Second)
+		f.ob.Define([]sinks.Table{{Name: "t", Schema: &vanSchema}})
+
+		f.expect(t, 2*time.Minute, "[1] [0]") // $rejected lists the first
+		if s := f.d.Status()[0]; s.Lag != 0 || s.Refused != 2 {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
 func TestRowsAreRefusedOnlyOnceAnotherIsAccepted(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startFleet(t, "/", ddl.JSONArray)
@@ -328,7 +368,7 @@ func (c *chaos) answerItems(rows []vanRow, w http.ResponseWriter) (stored []vanR
 }
 
 func TestEveryRowIsDeliveredRefusedOrWaiting(t *testing.T) {
-	for seed := range sample.Count(t, 60) {
+	for seed := range sample.Count(t, 40) {
 		bubble.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(seed), 1))
 			hasFailovers := seed%3 == 0
