@@ -73,9 +73,11 @@ func (s *Spool) readInstall() error {
 	}
 
 	id, account, _ := strings.Cut(string(b), "\n")
-	if n, err := hex.Decode(s.state.Install[:], []byte(id)); err != nil || n < len(s.state.Install) {
+	decoded, err := hex.DecodeString(id)
+	if err != nil || len(decoded) != len(s.state.Install) {
 		return fmt.Errorf("%s is damaged: restore it, or remove it to become a new install", installFile)
 	}
+	copy(s.state.Install[:], decoded)
 
 	a := &s.state.Account
 	if _, err := fmt.Sscanf(account, "%d %d %q", &a.Since, &a.Former, &a.Name); err != nil {
