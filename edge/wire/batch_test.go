@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/bounded"
 	"signalbox/engine/column"
 )
 
@@ -164,6 +165,7 @@ func FuzzMessage(f *testing.F) {
 		f.Add(AppendMessage(nil, m))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
+		bounded.Check(t, len(raw))
 		m, err := DecodeMessage(raw)
 		if err != nil {
 			if !errors.Is(err, errCorrupt) {
@@ -184,6 +186,7 @@ func FuzzBatch(f *testing.F) {
 	}
 	f.Add(body)
 	f.Fuzz(func(t *testing.T, raw []byte) {
+		bounded.Check(t, len(raw))
 		b, err := DecodeBatch(raw)
 		if err != nil {
 			if !errors.Is(err, errCorrupt) {

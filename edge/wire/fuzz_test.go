@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"testing"
+
+	"signalbox/deploy/dev/bounded"
 )
 
 func seal(f []byte) []byte {
@@ -23,6 +25,7 @@ func FuzzFrame(f *testing.F) {
 		f.Add(e[:len(e)-4])
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
+		bounded.CheckWith(t, len(raw), 64*maxFrameCells) // a run of equal values takes a few bytes
 		src := seal(raw)
 		b, err := DecodeFrame(src, DecodeOptions{})
 		if err != nil {

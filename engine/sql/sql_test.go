@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"signalbox/deploy/dev/bounded"
 )
 
 // sameTree compares trees without positions and source text.
@@ -383,6 +385,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
+		bounded.Check(t, len(text))
 		got, errs := ParseScript(text)
 		for _, err := range errs {
 			var e *Error
