@@ -28,7 +28,8 @@ const (
 // Probe uses its own client IDs, and leaves no session behind.
 func Probe(ctx context.Context, cfg Config, filters []string) (kept, sent int, err error) {
 	cfg.ClientID += "-doctor"
-	s, err := New(cfg, append([]string{ProbeTopic}, unshared(filters)...), time.Now, nil)
+	filters = unshared(filters) // a member of a shared subscription would take messages from the agents
+	s, err := New(cfg, append([]string{ProbeTopic}, filters...), time.Now, nil)
 	if err != nil {
 		return 0, 0, err
 	}
