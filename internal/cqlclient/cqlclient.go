@@ -7,10 +7,13 @@ package cqlclient
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/gocql/gocql"
+
+	"signalbox/internal/panics"
 )
 
 // Options configure a session.
@@ -40,7 +43,7 @@ func (o Options) Cluster() *gocql.ClusterConfig {
 	c.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 3, Interval: time.Second}
 	c.RetryPolicy = nil // the driver's policies walk the hosts once and stop, so callers retry
 	c.DefaultIdempotence = true
-	c.WriteCoalesceWaitTime = 0
+	c.WriteCoalesceWaitTime = 0 // checkedConn needs one write for each frame
 
 	policy := gocql.RoundRobinHostPolicy()
 	if o.LocalDC != "" {
@@ -52,13 +55,7 @@ func (o Options) Cluster() *gocql.ClusterConfig {
 		c.Authenticator = login{gocql.PasswordAuthenticator{Username: o.Username, Password: o.Password}}
 	}
 
-	switch {
-	case o.TLS == nil:
-	case o.TLS.InsecureSkipVerify: // no setting does this, only a Go program that verifies nodes in its own way
-		c.SslOpts = &gocql.SslOptions{Config: o.TLS}
-	default:
-		c.HostDialer = newTLSDialer(o.TLS, c)
-	}
+	c.HostDialer = newDialer(o.TLS, c)
 	return c
 }
 
@@ -68,7 +65,18 @@ type login struct{ gocql.PasswordAuthenticator }
 
 func (l login) Challenge(class []byte) ([]byte, gocql.Authenticator, error) {
 	l.AllowedAuthenticators = []string{string(class)}
-	return l.PasswordAuthenticator.Challenge(class)
+	response, _, err := l.PasswordAuthenticator.Challenge(class)
+	return response, passwordSent{}, err
+}
+
+// passwordSent handles the server's reply to the password. Without it, the driver panics on a further challenge.
+type passwordSent struct{}
+
+func (passwordSent) Success([]byte) error { return nil }
+
+func (passwordSent) Challenge([]byte) ([]byte, gocql.Authenticator, error) {
+	return nil, nil, errors.New("the server asks for a second login step, as Kerberos does; " +
+		"use an account that logs in with a user name and a password")
 }
 
 // FirstDataCentre returns the data centre of the first contact point that answers.
@@ -109,8 +117,10 @@ func connect(ctx context.Context, c *gocql.ClusterConfig, cause *lastCause) (*go
 	}
 	done := make(chan result, 1)
 	go func() {
-		session, err := c.CreateSession()
-		done <- result{session, err}
+		var r result
+		defer func() { done <- r }()
+		defer panics.From(ctx).Recover("a Cassandra connection", &r.err)
+		r.session, r.err = c.CreateSession()
 	}()
 
 	select {

@@ -52,15 +52,8 @@ func trusting(ca *tls.Certificate, serverName string) *tls.Config {
 	return config
 }
 
-// Opcodes and types of the native protocol, version 4.
-const (
-	opStartup, opReady, opAuthenticate     = 1, 2, 3
-	opOptions, opSupported                 = 5, 6
-	opQuery, opResult, opPrepare, opExec   = 7, 8, 9, 10
-	opAuthResponse, opAuthSuccess, opError = 15, 16, 0
-
-	typeUUID, typeText, typeInet = 12, 13, 16
-)
+// Types of the native protocol, version 4.
+const typeUUID, typeText, typeInet = 12, 13, 16
 
 func short(n int) []byte    { return binary.BigEndian.AppendUint16(nil, uint16(n)) }
 func long(n int) []byte     { return binary.BigEndian.AppendUint32(nil, uint32(n)) }
@@ -72,6 +65,7 @@ type mockNode struct {
 	dataCentre    string
 	certificate   *tls.Certificate // nil = plain
 	authenticator string           // "" = none; otherwise the login is "user" with "secret"
+	challenges    bool             // it answers the password with a further challenge
 }
 
 // start returns the node's port on 127.0.0.1.
@@ -123,6 +117,8 @@ func (n mockNode) answer(op byte, body string) (byte, []byte) {
 		return opSupported, short(0)
 	case op == opStartup && n.authenticator != "":
 		return opAuthenticate, str(n.authenticator)
+	case op == opAuthResponse && n.challenges:
+		return opAuthChallenge, sized("more")
 	case op == opAuthResponse && body == string(sized("\x00user\x00secret")):
 		return opAuthSuccess, long(-1)
 	case op == opAuthResponse:

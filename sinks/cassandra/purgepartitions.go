@@ -14,6 +14,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/internal/panics"
 	"signalbox/sinks/row"
 )
 
@@ -161,7 +162,10 @@ func (t *tablePurge) purgeBuckets(ctx context.Context, key []any, bucket int, si
 	expired := func(n int64) error { return t.purgePartition(ctx, with(millis(n*size))) }
 
 	for n := first; n <= last; n += bucketsPerQuery {
-		group.Go(func() error { return sweep(new(n), min(n+bucketsPerQuery-1, last), read, expired) })
+		group.Go(func() (err error) {
+			defer panics.From(ctx).Recover("a request to Cassandra", &err)
+			return sweep(new(n), min(n+bucketsPerQuery-1, last), read, expired)
+		})
 	}
 	return group.Wait()
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"signalbox/internal/lists"
+	"signalbox/internal/panics"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
@@ -98,7 +99,8 @@ func (s *Sink) replaceLost(ctx context.Context, batches []sinks.Batch) (list []s
 	reads, ctx := errgroup.WithContext(ctx)
 	reads.SetLimit(s.opt.Concurrency)
 	for _, p := range partitions {
-		reads.Go(func() error {
+		reads.Go(func() (err error) {
+			defer panics.From(ctx).Recover("a request to Cassandra", &err)
 			found, err := s.findLost(ctx, p)
 			mu.Lock()
 			defer mu.Unlock()

@@ -13,6 +13,8 @@ import (
 
 	"github.com/gocql/gocql"
 	"golang.org/x/sync/errgroup"
+
+	"signalbox/internal/panics"
 )
 
 const (
@@ -93,8 +95,9 @@ func (s *Sink) round(ctx context.Context, list []statement) (left []statement, e
 		if running.Err() != nil || failures.Load() >= int64(s.opt.Concurrency) {
 			break
 		}
-		group.Go(func() error {
-			err := s.executeAll(running, list, request)
+		group.Go(func() (err error) {
+			defer panics.From(ctx).Recover("a request to Cassandra", &err)
+			err = s.executeAll(running, list, request)
 			switch {
 			case err == nil:
 				failures.Store(0)

@@ -11,6 +11,7 @@ import (
 	"github.com/gocql/gocql"
 	"golang.org/x/sync/errgroup"
 
+	"signalbox/internal/panics"
 	"signalbox/sinks/row"
 )
 
@@ -89,7 +90,8 @@ func (s *Sink) avoidTombstones(ctx context.Context, list []statement) []statemen
 		if !worthReading || ctx.Err() != nil {
 			continue
 		}
-		reads.Go(func() error {
+		reads.Go(func() (err error) {
+			defer panics.From(ctx).Recover("a request to Cassandra", &err)
 			rows, err := s.readAround(ctx, group)
 			if err == nil {
 				unsetNulls(group, rows)

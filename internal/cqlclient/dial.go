@@ -12,24 +12,24 @@ import (
 	"github.com/gocql/gocql"
 )
 
-// tlsDialer connects to nodes over TLS.
+// dialer connects to nodes, over TLS unless config is nil.
 //
 // The driver learns the nodes from the cluster as IP addresses, and would require those addresses in the certificates.
 // Most certificates have only DNS names. So this dialer also accepts any name that the user has configured for the
 // cluster.
-type tlsDialer struct {
+type dialer struct {
 	config *tls.Config
 	names  []string // the accepted names: the contact points, and config.ServerName
 
 	cluster *gocql.ClusterConfig // for its ConnectTimeout, which the caller may still adjust
 }
 
-func newTLSDialer(config *tls.Config, cluster *gocql.ClusterConfig) *tlsDialer {
-	d := &tlsDialer{config: config, cluster: cluster}
+func newDialer(config *tls.Config, cluster *gocql.ClusterConfig) *dialer {
+	d := &dialer{config: config, cluster: cluster}
 	for _, host := range cluster.Hosts {
 		d.names = append(d.names, withoutPort(host))
 	}
-	if config.ServerName != "" {
+	if config != nil && config.ServerName != "" {
 		d.names = append(d.names, config.ServerName)
 	}
 	return d
@@ -43,8 +43,26 @@ func withoutPort(address string) string {
 }
 
 // DialHost implements gocql.HostDialer.
-func (d *tlsDialer) DialHost(ctx context.Context, node *gocql.HostInfo) (*gocql.DialedHost, error) {
+func (d *dialer) DialHost(ctx context.Context, node *gocql.HostInfo) (*gocql.DialedHost, error) {
+	plain := &net.Dialer{Timeout: d.cluster.ConnectTimeout}
+	dial := plain.DialContext
+	if d.config != nil {
+		dial = (&tls.Dialer{NetDialer: plain, Config: d.configFor(node)}).DialContext
+	}
+
+	conn, err := dial(ctx, "tcp", node.ConnectAddressAndPort())
+	if err != nil {
+		return nil, err
+	}
+	return &gocql.DialedHost{Conn: checkReplies(conn), DisableCoalesce: true}, nil
+}
+
+// configFor returns the TLS settings for one node.
+func (d *dialer) configFor(node *gocql.HostInfo) *tls.Config {
 	config := d.config.Clone()
+	if config.InsecureSkipVerify { // no setting does this, only a Go program that verifies nodes in its own way
+		return config
+	}
 	if config.ServerName == "" {
 		config.ServerName = withoutPort(node.HostnameAndPort())
 	}
@@ -60,17 +78,11 @@ func (d *tlsDialer) DialHost(ctx context.Context, node *gocql.HostInfo) (*gocql.
 		}
 		return nil
 	}
-
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: d.cluster.ConnectTimeout}, Config: config}
-	conn, err := dialer.DialContext(ctx, "tcp", node.ConnectAddressAndPort())
-	if err != nil {
-		return nil, err
-	}
-	return &gocql.DialedHost{Conn: conn, DisableCoalesce: true}, nil
+	return config
 }
 
 // verify checks the certificate chain of a node, and then its name. A TLS client never gets an empty chain.
-func (d *tlsDialer) verify(chain []*x509.Certificate, address string) error {
+func (d *dialer) verify(chain []*x509.Certificate, address string) error {
 	leaf := chain[0]
 	options := x509.VerifyOptions{Roots: d.config.RootCAs, Intermediates: x509.NewCertPool()}
 	for _, intermediate := range chain[1:] {
