@@ -252,3 +252,27 @@ func TestOnlyTheLeaderWritesALeadersSink(t *testing.T) {
 		}
 	})
 }
+
+// panickingSink is a sink whose driver panics at its first write.
+type panickingSink struct {
+	*sink
+	once sync.Once
+}
+
+func (s *panickingSink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
+	s.once.Do(func() { panic("an unexpected reply") })
+	return s.sink.Write(ctx, batches, upTo)
+}
+
+func TestAPanicOfADriverIsAFailedWrite(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := &panickingSink{sink: newSink("s", sinks.EveryNode)}
+		w, d := start(t, s)
+		w.append(1)
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if status := d.Status()[0]; len(s.rows) != 2 || status.Retries != 1 {
+			t.Errorf("%d rows after %d retries, want 2 after 1", len(s.rows), status.Retries)
+		}
+	})
+}

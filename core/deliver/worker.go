@@ -14,6 +14,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/fsm/outbox"
 	"signalbox/internal/mqttclient"
+	"signalbox/internal/panics"
 	"signalbox/internal/routine"
 	"signalbox/sinks"
 )
@@ -125,7 +126,7 @@ func (w *worker) drain(ctx context.Context) {
 
 	for ctx.Err() == nil {
 		w.wrote = false
-		err := w.step(ctx)
+		err := w.guardedStep(ctx)
 		w.logOutage(ctx, err)
 		if err == nil {
 			failures = 0
@@ -152,6 +153,18 @@ func (w *worker) drain(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// guardedStep is step, but a panic of the sink's driver is a failure of that sink. The next step then starts again from
+// the cursor.
+func (w *worker) guardedStep(ctx context.Context) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = panics.From(ctx).Record("the sink "+w.sink.Name(), p)
+			w.outbox = nil
+		}
+	}()
+	return w.step(ctx)
 }
 
 // logOutage logs a warning when a sink has failed for lastingFailure, and a message when it recovers. err is the result
