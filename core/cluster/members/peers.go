@@ -128,10 +128,18 @@ func (b *Peers) Get(ctx context.Context, addr, path string) (io.ReadCloser, erro
 	if res.StatusCode != http.StatusOK {
 		defer res.Body.Close()
 		text, _ := io.ReadAll(io.LimitReader(res.Body, errorBytes)) // the status says enough
-		return nil, fmt.Errorf("%s: %s: %s", url, res.Status, strings.TrimSpace(string(text)))
+		return nil, &StatusError{res.StatusCode, fmt.Sprintf("%s: %s: %s", url, res.Status, strings.TrimSpace(string(text)))}
 	}
 	return res.Body, nil
 }
+
+// StatusError is the error of Get if the node has answered with a status other than 200.
+type StatusError struct {
+	Status  int
+	message string
+}
+
+func (e *StatusError) Error() string { return e.message }
 
 // Handle registers the handler that answers polls. It records each caller's address as a guest, so that this node polls
 // it too.

@@ -35,6 +35,8 @@ type State struct {
 	Listened bool
 	// Lacks describes what is missing and cannot be fetched from any node. It is empty until the node has tried.
 	Lacks string
+	// Retries is set while the node should repeat a fetch that has failed.
+	Retries bool
 	// Follows names the node that starts the new cluster, which this node will join. It stays set if that node stops
 	// answering.
 	Follows string
@@ -74,7 +76,7 @@ func (s *State) Plan() (do Plan, waits string) {
 		return s.force()
 	case stays && s.Lacks == "":
 		return Complete, ""
-	case leads:
+	case leads && !(stays && s.Retries):
 		return BeginAnew, ""
 	}
 	return Wait, cmp.Or(s.Lacks, "what is left here is not enough to take part as before. "+
@@ -126,6 +128,7 @@ type Search struct {
 	Voters int      // the number of voters, including this node
 	Never  int      // the number of voters that never had the entry
 	Silent []string // the members that did not answer
+	Failed []string // the members that are running, but from which a fetch has failed
 }
 
 // verdict reports whether the log can end before the entry: no majority had the entry, so it was never acknowledged.
@@ -134,6 +137,9 @@ func (f Search) verdict(s *State, entry uint64) (ends bool, lacks string) {
 	switch {
 	case 2*f.Never >= f.Voters:
 		return true, ""
+	case len(f.Failed) > 0:
+		return false, fmt.Sprintf("entry %d of the log is missing here, and fetching it from %s has failed. "+
+			"The node keeps trying: check the network between the nodes", entry, strings.Join(f.Failed, ", "))
 	case len(f.Silent) > 0:
 		return false, fmt.Sprintf("entry %d of the log is missing here. The node waits for %s to get it: "+
 			"start the other nodes, nothing else is needed", entry, strings.Join(f.Silent, ", "))

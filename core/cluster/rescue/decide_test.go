@@ -24,6 +24,7 @@ func TestPlan(t *testing.T) {
 		{"its log is damaged", func(*State) {}, []members.Info{leader}, Complete, ""},
 		{"nobody has what is missing", func(s *State) { s.Lacks = "entry 5" }, []members.Info{follower}, Wait, "entry 5"},
 		{"nobody has it, and there is a leader", func(s *State) { s.Lacks = "entry 5" }, []members.Info{leader}, BeginAnew, ""},
+		{"a fetch from the leader has failed", func(s *State) { s.Lacks, s.Retries = "entry 5", true }, []members.Info{leader}, Wait, "entry 5"},
 		{"its vote is lost", func(s *State) { s.Promised = false }, []members.Info{leader}, BeginAnew, ""},
 		{"its vote is lost, and there is no leader", func(s *State) { s.Promised = false }, []members.Info{follower}, Wait, "as soon as they have a leader"},
 		{"its vote is lost, and nobody else votes", func(s *State) { s.Promised, s.Alone = false, true }, nil, Complete, ""},
@@ -54,6 +55,7 @@ func TestVerdict(t *testing.T) {
 	}{
 		{Search{Voters: 3, Never: 2}, true, ""},
 		{Search{Voters: 3, Never: 1, Silent: []string{"c"}}, false, "waits for c"},
+		{Search{Voters: 3, Never: 1, Failed: []string{"c"}}, false, "fetching it from c has failed"},
 		{Search{Voters: 3, Never: 1}, false, "damaged on every node"},
 		{Search{Voters: 1}, false, "You can continue with what is left: set `generation: 1`"},
 	} {

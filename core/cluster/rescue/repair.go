@@ -44,6 +44,9 @@ const (
 	repairAgain = time.Minute
 	// listenFor is how long a node waits for others that could start the new cluster, as all may be restarted at once.
 	listenFor = 5 * time.Second
+	// After fetchAttempts failed attempts to fetch an entry, a node rejoins as an empty one if the others have a leader,
+	// which has every committed entry. Without a leader, it keeps trying.
+	fetchAttempts = 20
 
 	entryTimeout  = 30 * time.Second // for fetching a part of the log
 	snapTimeout   = 10 * time.Minute
@@ -96,6 +99,9 @@ type repair struct {
 	salvage *walstore.Salvage // the intact parts of the log
 	peers   *members.Peers
 	mux     *raftstore.Mux
+
+	fetchErr      error // why the last attempt to fetch has failed, or nil
+	fetchFailures int   // how many attempts have failed
 
 	mu    sync.Mutex
 	state State
@@ -152,7 +158,7 @@ func (n *Node) Repair(ctx context.Context, cause error) error {
 
 		r.mu.Lock()
 		if waits != r.waits {
-			logging.To(n.LogOutput).With("node", n.ID).Error(waits, "cause", cause)
+			logging.To(n.LogOutput).With("node", n.ID).Error(waits, "cause", errors.Join(cause, r.fetchErr))
 		}
 		r.waits = waits
 		r.mu.Unlock()
@@ -178,10 +184,14 @@ func (r *repair) step(ctx context.Context) (prepare func() error, waits string) 
 
 	do, waits := s.Plan()
 	if do == Complete {
-		s.Lacks = r.fetchMissing(ctx)
+		s.Lacks, r.fetchErr = r.fetchMissing(ctx)
 		if s.Lacks == "" {
 			return r.rebuild, ""
 		}
+		if r.fetchErr != nil {
+			r.fetchFailures++
+		}
+		s.Retries = r.fetchErr != nil && r.fetchFailures < fetchAttempts
 		do, waits = s.Plan()
 	}
 
@@ -210,47 +220,73 @@ func (r *repair) others() (out []raftstore.Member) {
 }
 
 // fetchMissing fetches the missing log entries from the other nodes. It returns a message about what the node still
-// lacks, or "" if the log is complete. If no node can supply an entry, Search.verdict decides from their answers
-// whether the log may end before it.
-func (r *repair) fetchMissing(ctx context.Context) string {
+// lacks, or "" if the log is complete. failed is the error of a fetch that is worth repeating. If no node can supply an
+// entry, Search.verdict decides from their answers whether the log may end before it.
+func (r *repair) fetchMissing(ctx context.Context) (lacks string, failed error) {
 	for i := r.salvage.Missing(); i != 0; i = r.salvage.Missing() {
-		found := Search{Voters: 1}
-		for _, m := range r.others() {
-			a, up := r.find(m)
-			if m.Voter {
-				found.Voters++
-			}
-
-			// Only a member's own answer can show that it never had the entry.
-			had := true
-			if up {
-				had, up = r.fetchEntries(ctx, a.Addr, i)
-			}
-			switch {
-			case !up && !r.hasNewDisk(m):
-				found.Silent = append(found.Silent, members.Name(m.ID))
-			case !had && m.Voter:
-				found.Never++
-			}
-		}
-
-		if r.salvage.Get(i) != nil || r.fetchSnapshot(ctx, i) {
+		found, isFetched, failed := r.search(ctx, i)
+		if isFetched {
 			continue
 		}
 
 		ends, lacks := found.verdict(&r.state, i)
 		if !ends {
-			return lacks
+			return lacks, failed
 		}
 		r.salvage.Cut(i)
 	}
-	return ""
+	return "", nil
 }
 
-// hasNewDisk reports whether a node answers under the name of the member m. If m itself cannot be reached, that node
-// has a new disk, and m's data is gone.
+// search asks the other members for entry i, and then for a snapshot that covers it. Only a member's own, complete
+// answers can show that it lacks the entry.
+func (r *repair) search(ctx context.Context, i uint64) (found Search, isFetched bool, failed error) {
+	noteFailure := func(peer members.Info, err error) {
+		failed = errors.Join(failed, fmt.Errorf("%s: %w", peer.Name, err))
+		if !slices.Contains(found.Failed, peer.Name) {
+			found.Failed = append(found.Failed, peer.Name)
+		}
+	}
+
+	found.Voters = 1
+	var reached []members.Info
+	for _, m := range r.others() {
+		if m.Voter {
+			found.Voters++
+		}
+		peer, up := r.find(m)
+		if !up {
+			if !r.hasNewDisk(m) {
+				found.Silent = append(found.Silent, members.Name(m.ID))
+			}
+			continue
+		}
+
+		reached = append(reached, peer)
+		if never, err := r.fetchEntries(ctx, peer.Addr, i); err != nil {
+			noteFailure(peer, err)
+		} else if never && m.Voter {
+			found.Never++
+		}
+	}
+	if r.salvage.Get(i) != nil {
+		return found, true, nil
+	}
+
+	for _, peer := range reached {
+		if has, err := r.fetchSnapshot(ctx, peer.Addr, i); err != nil {
+			noteFailure(peer, err)
+		} else if has {
+			return found, true, nil
+		}
+	}
+	return found, false, failed
+}
+
+// hasNewDisk reports whether a node answers under the name of the member m. If m itself does not answer, that node has
+// a new disk, and m's data is gone.
 func (r *repair) hasNewDisk(m raftstore.Member) bool {
-	return slices.ContainsFunc(r.peers.All(), func(a members.Info) bool { return a.Name == members.Name(m.ID) })
+	return slices.ContainsFunc(r.peers.All(), func(a members.Info) bool { return a.Name == members.Name(m.ID) && a.ID != m.ID })
 }
 
 // find returns the answer of the member m, and whether there is one.
@@ -262,42 +298,34 @@ func (r *repair) find(m raftstore.Member) (members.Info, bool) {
 	return members.Info{}, false
 }
 
-// fetchEntries fetches entry i and its successors from another node. had is false only if that node is known never to
-// have had the entry. up reports whether the request succeeded.
-func (r *repair) fetchEntries(ctx context.Context, addr string, i uint64) (had, up bool) {
+// fetchEntries fetches entry i and its successors from another node. never says that this node is known never to have
+// had the entry.
+func (r *repair) fetchEntries(ctx context.Context, addr string, i uint64) (never bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, entryTimeout)
 	defer cancel()
 	body, err := r.peers.Get(ctx, addr, fmt.Sprintf("%s?from=%d", logPath, i))
 	if err != nil {
-		return true, false
+		return false, err
 	}
 	defer body.Close()
-	never, err := r.salvage.Take(body, i)
-	return !never, err == nil
+	return r.salvage.Take(body, i)
 }
 
-// fetchSnapshot fetches a snapshot that covers entry i from the first node that has one, and reports whether it
-// succeeded.
-func (r *repair) fetchSnapshot(ctx context.Context, i uint64) bool {
+// fetchSnapshot fetches a snapshot that covers entry i from another node. It returns false without an error if that
+// node says that it has none.
+func (r *repair) fetchSnapshot(ctx context.Context, addr string, i uint64) (has bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, snapTimeout)
 	defer cancel()
-	for _, m := range r.others() {
-		a, up := r.find(m)
-		if !up {
-			continue
-		}
-
-		body, err := r.peers.Get(ctx, a.Addr, fmt.Sprintf("%s?from=%d", snapshotPath, i))
-		if err != nil {
-			continue
-		}
-		err = r.salvage.TakeSnapshot(body)
-		_ = body.Close()
-		if err == nil {
-			return true
-		}
+	body, err := r.peers.Get(ctx, addr, fmt.Sprintf("%s?from=%d", snapshotPath, i))
+	if refusal, ok := errors.AsType[*members.StatusError](err); ok && refusal.Status == http.StatusNotFound {
+		return false, nil
 	}
-	return false
+	if err != nil {
+		return false, err
+	}
+	defer body.Close()
+	err = r.salvage.TakeSnapshot(body)
+	return err == nil, err
 }
 
 // beginAnew moves the node's data aside, so that it restarts as an empty node.
