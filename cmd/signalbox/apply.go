@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +18,7 @@ import (
 
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core/catalog"
+	"signalbox/core/client"
 	"signalbox/core/client/admin"
 	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
@@ -153,6 +155,10 @@ func (a *applyRun) run(ctx context.Context) error {
 		stop := a.followProgress(ctx)
 		done, err := a.core.Apply(ctx, r)
 		stop()
+
+		if lost, ok := errors.AsType[*client.UnknownOutcomeError](err); ok && ctx.Err() == nil {
+			return a.findOutcome(ctx, lost)
+		}
 
 		// Other conflicts have the same code, and are for the user to resolve.
 		if r.Base != 0 && errcode.Of(err) == errcode.Conflict && strings.Contains(err.Error(), ddl.ErrOutdated.Error()) {
