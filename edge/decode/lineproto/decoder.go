@@ -22,6 +22,8 @@ type DecoderOptions struct {
 	Reserved byte
 	// OnError is called for each refused line. If it is nil, refused lines are only counted.
 	OnError func(*LineError)
+	// OnlyFirstError limits OnError to the first refused line, which saves describing the others.
+	OnlyFirstError bool
 	// Time converts a line's timestamp n to the event time in ns, or returns why the line is refused. some says whether
 	// the line has a timestamp. If Time is nil, timestamps are in ns, and a line without one gets the time of receipt.
 	Time func(stream []byte, n int64, some bool) (ns int64, why Reason, detail string)
@@ -105,20 +107,24 @@ func (d *Decoder) take(err error, received int64) {
 	e := &d.entry
 	why := Reason("")
 	detail := ""
-	if err != nil {
-		why, detail = reason(err)
-	} else if why, detail = e.check(); why == "" {
-		why, detail = d.put(e, received)
-	}
-	if why == "" {
-		d.rows++
-		return
+	if err == nil {
+		if why, detail = e.check(); why == "" {
+			why, detail = d.put(e, received)
+		}
+		if why == "" {
+			d.rows++
+			return
+		}
 	}
 
 	d.refused++
-	if d.opt.OnError != nil {
-		d.opt.OnError(&LineError{Line: e.line, Offset: e.offset, Stream: string(e.name), Reason: why, Detail: detail, Text: e.text})
+	if d.opt.OnError == nil || (d.opt.OnlyFirstError && d.refused > 1) {
+		return
 	}
+	if err != nil {
+		why, detail = reason(err)
+	}
+	d.opt.OnError(&LineError{Line: e.line, Offset: e.offset, Stream: string(e.name), Reason: why, Detail: detail, Text: e.text})
 }
 
 // put validates an entry and appends it to a builder that it fits. It returns the reason and detail if the entry is

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"signalbox/deploy/dev/bounded"
 )
 
 func TestDecoder(t *testing.T) {
@@ -62,4 +64,18 @@ func FuzzDecoder(f *testing.F) {
 			t.Fatalf("%d rows in batches, %d counted", rows, n)
 		}
 	})
+}
+
+// A bad line must not cost a new decoder of the library, with its buffer.
+func TestBadLinesAreCheap(t *testing.T) {
+	const lines = 20_000
+	for _, line := range []string{"x\n", "bus v=x\r\n", "bus v=1 never\n"} {
+		t.Run(line, func(t *testing.T) {
+			bounded.Check(t, 0)
+			d := NewDecoder(DecoderOptions{})
+			if rows := d.Append([]byte(strings.Repeat(line, lines)+"bus v=1"), 0); rows != 1 || d.Refused() != lines {
+				t.Errorf("%d rows, %d refused", rows, d.Refused())
+			}
+		})
+	}
 }

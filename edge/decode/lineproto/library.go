@@ -53,6 +53,10 @@ func (e *entry) reset() {
 type library struct {
 	win *window
 	dec *lp.Decoder // nil if the next entry needs a new decoder
+	// skipsLine is set if the decoder may skip up to the next line feed, as it does after an error. Read then supplies
+	// one, so that the next line is never skipped.
+	skipsLine bool
+	ended     bool // the decoder has seen the end of the input, and cannot be used again
 
 	// The remaining fields describe the current entry.
 	given    int    // the number of bytes handed to the decoder, counted from win.pos
@@ -70,6 +74,11 @@ func (l *library) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 
+	if l.skipsLine {
+		l.skipsLine = false
+		return copy(p, "\n"), nil
+	}
+
 	if len(l.rest) == 0 {
 		end, ok := l.win.lineEnd(l.given)
 		if !ok || end > maxLine {
@@ -77,6 +86,7 @@ func (l *library) Read(p []byte) (int, error) {
 			return 0, errLong
 		}
 		if end == l.given {
+			l.ended = true
 			return 0, io.EOF
 		}
 		l.rest = l.rewriter.line(l.win.buf[l.win.pos+l.given : l.win.pos+end])
@@ -92,8 +102,9 @@ func (l *library) Read(p []byte) (int, error) {
 // with nil. Because of a stray carriage return, the decoder may see several entries in one line, and yield is then
 // called for each.
 func (l *library) each(e *entry, yield func(err error)) {
-	if l.dec == nil {
+	if l.dec == nil || l.ended {
 		l.dec = lp.NewDecoder(l)
+		l.ended = false
 	}
 
 	l.given = 0
@@ -129,9 +140,10 @@ func (l *library) each(e *entry, yield func(err error)) {
 
 		yield(err)
 
-		// After an error, the decoder may still hold the rest of the line. Let it finish that without reading the next
-		// line, which belongs to the next call.
-		if err == nil && !l.drain {
+		// After an error, the decoder may find another entry in the rest of the line. Let it finish that without reading
+		// the next line, which belongs to the next call. That costs a new decoder, so it is avoided where possible.
+		if !l.drain && (err == nil || l.isOneEntry()) {
+			l.skipsLine = err != nil
 			l.advance()
 			return
 		}
@@ -144,6 +156,12 @@ func (l *library) each(e *entry, yield func(err error)) {
 	}
 	l.dec = nil // The decoder has seen io.EOF, and cannot be used again.
 	l.advance()
+}
+
+// isOneEntry reports whether the decoder has the whole of the current line, and cannot find a second entry in it.
+func (l *library) isOneEntry() bool {
+	line := bytes.TrimSuffix(l.win.buf[l.win.pos:l.win.pos+l.given], []byte("\r\n"))
+	return len(l.rest) == 0 && bytes.IndexByte(line, '\r') < 0
 }
 
 // spansLines reports whether the decoder was given more than one physical line for the current entry.

@@ -106,14 +106,10 @@ func dropped(repeated []byte, msgs []source.Message) (n int, detail string) {
 
 // syntaxErrors counts the lines that are not valid line protocol, and describes the first.
 func syntaxErrors(body []byte) (wrong int, first string) {
-	d := lineproto.NewDecoder(lineproto.DecoderOptions{Reserved: '$', OnError: func(e *lineproto.LineError) {
-		wrong++
-		if wrong == 1 {
-			first = fmt.Sprintf("line %d: %s", e.Line, e.Detail)
-		}
-	}})
+	d := lineproto.NewDecoder(lineproto.DecoderOptions{Reserved: '$', OnlyFirstError: true,
+		OnError: func(e *lineproto.LineError) { first = fmt.Sprintf("line %d: %s", e.Line, e.Detail) }})
 	d.Append(body, 0)
-	return wrong, first
+	return int(d.Refused()), first
 }
 
 // line is a line of a request.
@@ -140,10 +136,11 @@ func splitLines(topic string, body []byte) (out []line) {
 			continue
 		}
 
-		_, _ = h.Write(append(text[:len(text):len(text)], '\n'))
 		l := line{end: at}
 		timed = timed && stamped
 		if timed {
+			_, _ = h.Write(text)
+			_, _ = h.WriteString("\n")
 			l.hash = h.Sum64()
 		}
 		out = append(out, l)
