@@ -37,13 +37,7 @@ func (e *arith) opText() string {
 	return string(e.op)
 }
 
-func (e *arith) String() string {
-	s := "(" + e.a.String() + " " + e.opText() + " " + e.b.String() + ")"
-	if e.try {
-		return "try" + s
-	}
-	return s
-}
+func (e *arith) String() string { return chainText(e) }
 
 // Eval implements Expr.
 func (e *arith) Eval(ctx *Context, b *column.Batch, sel []int32) *column.Column {

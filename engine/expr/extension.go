@@ -50,7 +50,7 @@ func CompileRegexp(c *Context, text string, longest bool) (Regexp, *Error) {
 	p, err := newPattern(text)
 	if err == nil {
 		// This variant skips one character of context; see pattern.next.
-		next, err = regexp.Compile(`(?s:.)(` + text + `)`)
+		next, err = regexp.Compile(`(?s:.)(` + p.String() + `)`)
 	}
 	if err != nil {
 		return Regexp{}, runtimeErr(condition, state, "%v (look-around and back-references are not supported)", err)

@@ -1,6 +1,9 @@
 package expr
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 import "signalbox/engine/column"
 
@@ -14,12 +17,40 @@ type junction struct {
 func (e *junction) Type() column.Type { return column.Of(column.Boolean) }
 func (e *junction) Children() []Expr  { return []Expr{e.a, e.b} }
 func (e *junction) cannotFail() bool  { return true }
-func (e *junction) String() string {
-	op := " AND "
-	if e.or {
-		op = " OR "
+func (e *junction) String() string    { return chainText(e) }
+
+// chainText returns the text of a chain such as a + b + c or a AND b AND c. It follows the left operands in a loop,
+// because copying the text at each link would take quadratic time.
+func chainText(e Expr) string {
+	var text strings.Builder
+	var ends []string
+	for isLink := true; isLink; {
+		switch x := e.(type) {
+		case *junction:
+			op := " AND "
+			if x.or {
+				op = " OR "
+			}
+			text.WriteString("(")
+			ends = append(ends, op+x.b.String()+")")
+			e = x.a
+		case *arith:
+			if x.try {
+				text.WriteString("try")
+			}
+			text.WriteString("(")
+			ends = append(ends, " "+x.opText()+" "+x.b.String()+")")
+			e = x.a
+		default:
+			isLink = false
+		}
 	}
-	return "(" + e.a.String() + op + e.b.String() + ")"
+
+	text.WriteString(e.String())
+	for _, end := range slices.Backward(ends) {
+		text.WriteString(end)
+	}
+	return text.String()
 }
 
 // Eval implements Expr.

@@ -26,25 +26,92 @@ const (
 	shortText     = 512 // up to this many bytes, reading the input repeatedly is cheap
 )
 
+// unusableSize is a number of instructions at which reading one character exceeds MaxRowCost, with a margin for the
+// error of estimateSize.
+const unusableSize = 150_000
+
+// newPattern compiles a pattern. One of unusableSize, which can take gigabytes, only ever gets to read the empty string.
+// It is replaced by a small one that treats the empty string alike.
 func newPattern(p string) (*pattern, error) {
-	re, err := regexp.Compile(p)
-	if err != nil {
-		return nil, err
-	}
 	tree, err := syntax.Parse(p, syntax.Perl)
 	if err != nil {
 		return nil, err
 	}
-	prog, err := syntax.Compile(tree.Simplify())
+
+	n := estimateSize(tree)
+	if n >= unusableSize {
+		repeatOnce(tree)
+		p = tree.String()
+	} else {
+		prog, err := syntax.Compile(tree.Simplify())
+		if err != nil {
+			return nil, err
+		}
+		n = int64(len(prog.Inst))
+	}
+	re, err := regexp.Compile(p)
 	if err != nil {
 		return nil, err
 	}
 
 	// Reading a character executes between one instruction and all of them. Small patterns seldom need many.
-	n := int64(len(prog.Inst))
 	// The variant reads one character, then as few more as possible, and then the pattern as group 1.
 	next := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\A(?s:..*?)(` + p + `)`) })
 	return &pattern{Regexp: re, size: n, costPerChar: 16 + n*n/512, next: next}, nil
+}
+
+// estimateSize returns about how many instructions a pattern compiles to, without expanding its repetitions.
+func estimateSize(re *syntax.Regexp) (n int64) {
+	for _, sub := range re.Sub {
+		n += estimateSize(sub)
+	}
+
+	switch re.Op {
+	case syntax.OpLiteral:
+		return int64(len(re.Rune))
+	case syntax.OpConcat:
+		return n
+	case syntax.OpCapture:
+		return n + 2
+	case syntax.OpAlternate:
+		return n + int64(len(re.Sub)) - 1
+	case syntax.OpRepeat:
+		optional := max(re.Max-re.Min, 0)
+		if re.Max < 0 {
+			return n*int64(max(re.Min, 1)) + 1
+		}
+		return max(1, n*int64(re.Max)+int64(optional))
+	}
+	return n + 1
+}
+
+// repeatOnce lowers the counts of all repetitions in a pattern to at most 1.
+func repeatOnce(re *syntax.Regexp) {
+	re.Min, re.Max = min(re.Min, 1), min(re.Max, 1)
+	for _, sub := range re.Sub {
+		repeatOnce(sub)
+	}
+}
+
+// PatternSize returns about how many instructions the constant regular expressions of a call have. It does not look into
+// the calls among its arguments.
+func PatternSize(e Expr) int {
+	if call, ok := e.(*scalar); ok {
+		return call.patternSize
+	}
+	return 0
+}
+
+// constantPatternSize is estimateSize for a pattern in Java's syntax. It returns 0 for one that is not compiled.
+func constantPatternSize(p string) int {
+	if len(p) > maxPattern {
+		return 0
+	}
+	tree, err := syntax.Parse(javaPattern(p, true), syntax.Perl)
+	if err != nil {
+		return 0
+	}
+	return int(estimateSize(tree))
 }
 
 // findFirst returns the offsets of the leftmost match and its groups, or nil if there is no match.

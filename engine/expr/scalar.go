@@ -55,6 +55,8 @@ type scalar struct {
 	// period, if not 0, is a duration in µs. It says that the result depends only on which period of that length
 	// contains the first argument, as when a timestamp is formatted to the minute.
 	period int64
+
+	patternSize int // see PatternSize
 }
 
 func (e *scalar) Type() column.Type { return e.t }

@@ -197,9 +197,12 @@ func newPatterns(fn string, e Expr, corrected bool) patterns {
 func newRegexCall(name string, args []Expr, t column.Type, regexes []Expr, eval func(corrected bool) meteredFunc) Expr {
 	call := &scalar{name: name, args: args, t: t, metered: eval(true)}
 	for _, e := range regexes {
-		if d, constant := Constant(Fold(e)); !constant || strings.Contains(d.S, `\P{`) {
+		d, constant := Constant(Fold(e))
+		if constant {
+			call.patternSize += constantPatternSize(d.S)
+		}
+		if call.uncorrected == nil && (!constant || strings.Contains(d.S, `\P{`)) {
 			call.uncorrected = &scalar{metered: eval(false)}
-			break
 		}
 	}
 	return call
