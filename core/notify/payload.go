@@ -74,7 +74,9 @@ func (p *payload) add(n *yamlfile.Node) error {
 			items[i].Value = item
 		}
 		return p.addMembers("[", items, "]")
-	case (isString && n.Text != "") || !p.isJSON:
+	case isString && p.isJSON && !strings.Contains(n.Text, "{{"):
+		p.addLiteral(string(text.AppendString(nil, n.Text)))
+	case isString || !p.isJSON:
 		t, err := parseTemplate(n.Text, payloadData{templateAlert: sampleData.Alerts[0]})
 		if err != nil {
 			return n.Errorf("payload: %v; the fields are .Status, .Rule, .Group, .Value, .Labels.NAME, "+
