@@ -161,6 +161,16 @@ func (p *Plan) analysis(recomputed []string, horizon Horizon, floor int64) *cove
 
 // of returns the coverage of a relation, by following its inputs down to the streams.
 func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
+	return a.ofUnlessKnown(c, r, map[*relation]coverage.Rows{})
+}
+
+// ofUnlessKnown is of within one walk. known has the relations that another path has reached already.
+func (a *coverageAnalysis) ofUnlessKnown(c *catalog, r *relation, known map[*relation]coverage.Rows) (rows coverage.Rows) {
+	if rows, ok := known[r]; ok {
+		return rows
+	}
+	defer func() { known[r] = rows }()
+
 	switch r.Kind {
 	case ddl.KindStatic:
 		return coverage.Source(r.Schema, coverage.Complete)
@@ -187,7 +197,7 @@ func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
 	}
 
 	_, isView := r.Query.Root.(*plan.Recompute)
-	rows := coverage.Of(r.Query.Root, a.now, func(s *plan.Scan) coverage.Rows {
+	rows = coverage.Of(r.Query.Root, a.now, func(s *plan.Scan) coverage.Rows {
 		in := c.find(s.Table)
 		if (s.Live || isView) && in.isSeed(a.recomputed) {
 			current := coverage.Source(in.Schema, coverage.Complete)
@@ -195,7 +205,7 @@ func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
 			current.Replace()
 			return current
 		}
-		return a.of(c, in)
+		return a.ofUnlessKnown(c, in, known)
 	})
 
 	if r.Query.Mode == plan.Complete {

@@ -40,17 +40,32 @@ type BranchOptions struct {
 // NewBranch makes an empty engine that runs some declarations and everything that they read. When it is fed with
 // history, it produces what these declarations would have produced from those readings.
 func (p *Plan) NewBranch(o BranchOptions) (*Engine, error) {
-	statics := map[*relation]func() *column.Batch{}
-	b, err := p.newBranch(o, statics)
-	for r, rows := range statics { // unordered: one each
-		r.Rows = rows()
+	b, relations, rules := p.beginBranch(o)
+	for _, x := range relations {
+		r, err := b.restoreRelation(&x.declared)
+		if err != nil {
+			return nil, fmt.Errorf("engine: %s: %w", x.declared.Name, err)
+		}
+
+		if x.rows != nil {
+			r.Keyed = nil // until UseRows
+			r.Rows = x.rows()
+			r.rowsVersion = x.rowsVersion
+		}
 	}
-	return b, err
+	return b, b.runRulesOf(rules)
 }
 
-// newBranch makes a branch whose static tables have no rows yet. For each of them it adds a function to statics, so
-// that the caller can copy the rows without holding the lock.
-func (p *Plan) newBranch(o BranchOptions, statics map[*relation]func() *column.Batch) (*Engine, error) {
+// branchRelation is what a branch needs of a relation. The fields about rows are set for a static table.
+type branchRelation struct {
+	declared    ddl.Relation
+	rows        func() *column.Batch
+	rowsVersion uint64
+}
+
+// beginBranch makes an engine without declarations, and copies those that it is to run. The caller plans them and copies
+// their rows, so that the running engine does not wait for that.
+func (p *Plan) beginBranch(o BranchOptions) (b *Engine, relations []branchRelation, rules []*ddl.Rule) {
 	p.e.mu.Lock()
 	defer p.e.mu.Unlock()
 
@@ -67,67 +82,56 @@ func (p *Plan) newBranch(o BranchOptions, statics map[*relation]func() *column.B
 	opt.Past = nil
 	opt.Readings = nil
 	opt.Evicted = o.Evicted
-	b := New(opt)
+	b = New(opt)
 	b.isBranch = true
 	b.branch = o
 	b.reportedUpTo = p.e.reportedUpTo
 	b.ShareJoins(p.e)
 
-	rules := slices.DeleteFunc(slices.Clone(cat.Rules), func(r *ddl.Rule) bool { return !slices.Contains(names, r.ID()) })
+	rules = slices.DeleteFunc(slices.Clone(cat.Rules), func(r *ddl.Rule) bool { return !slices.Contains(names, r.ID()) })
 	wanted := cat.withInputs(names, rules)
 	for _, r := range cat.list {
 		if !wanted[strings.ToLower(r.Name)] {
 			continue
 		}
 
-		x := *r.Relation
-		x.Written = "" // a branch has no functions, so LoadTable must not expand the calls again
-		x.Since = 0
+		x := branchRelation{declared: *r.Relation}
+		x.declared.Written = "" // a branch has no functions, so LoadTable must not expand the calls again
+		x.declared.Since = 0
 		if o.Since != nil {
-			x.Since = o.Since(r.Name)
-		}
-		c, err := b.restoreRelation(&x)
-		if err != nil {
-			return nil, fmt.Errorf("engine: %s: %w", r.Name, err)
+			x.declared.Since = o.Since(r.Name)
 		}
 
 		if r.Kind == ddl.KindStatic {
-			c.Keyed, c.rowsVersion = nil, r.rowsVersion // until UseRows
-			statics[c] = r.CurrentRows()
+			x.rows = r.CurrentRows()
+			x.rowsVersion = r.rowsVersion
 		}
 		// Rows that the plan loads take precedence over the current ones.
 		for _, t := range p.rows {
 			if next && t.table == r {
-				c.Version = t.version
-				c.rowsVersion = r.rowsVersion + 1
-				statics[c] = func() *column.Batch { return t.rows }
+				x.declared.Version = t.version
+				x.rowsVersion = r.rowsVersion + 1
+				x.rows = func() *column.Batch { return t.rows }
 			}
 		}
+		relations = append(relations, x)
 	}
-
-	return b, b.runRulesOf(rules)
+	return b, relations, rules
 }
 
 // withInputs returns a set of lower-case names: the given names, and every relation that they or the rules read,
 // directly or indirectly.
 func (c *catalog) withInputs(names []string, rules []*ddl.Rule) map[string]bool {
-	wanted := map[string]bool{}
-	want := func(names []string) {
-		for _, name := range names {
-			wanted[strings.ToLower(name)] = true
-		}
-	}
-
-	want(names)
 	for _, r := range rules {
-		want(r.Reads)
+		names = append(slices.Clip(names), r.Reads...)
 	}
 
-	// Each relation is listed after its inputs, so one backward pass finds them all.
-	for _, r := range slices.Backward(c.list) {
-		if wanted[strings.ToLower(r.Name)] {
-			want(r.Reads)
-		}
+	wanted := map[string]bool{}
+	for _, name := range names {
+		wanted[strings.ToLower(name)] = true
+	}
+	for _, r := range c.Dependencies(names) {
+		wanted[strings.ToLower(r.Name)] = true
 	}
 	return wanted
 }

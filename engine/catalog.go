@@ -102,7 +102,7 @@ func (c *catalog) add(r *relation) {
 	c.longPeriods[r] = c.HasLongPeriods(r.Relation)
 	owned := c.OwnedRows(r.Relation)
 	if r.Destinations.CassandraTable != "" {
-		owned.Device = c.deviceColumns(r, slices.Equal)
+		owned.Device = c.deviceColumns(r, sameKey)
 	}
 	c.owned[r] = owned
 	c.dating[r] = c.Dating(r.Relation)
@@ -130,7 +130,7 @@ func (c *catalog) streams(names []string, to []*relation) []*relation {
 		case r.Kind == ddl.KindStream:
 			to = append(to, r)
 		default:
-			to = c.streams(r.Reads, to)
+			to = c.streams(c.StreamsOf(r.Relation), to)
 		}
 	}
 	return to

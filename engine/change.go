@@ -87,20 +87,45 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	e.cutOver(d)
+	next, err := e.nextCatalog(d, e)
+	if err != nil {
+		return nil, err
+	}
+	return e.completePlan(d, next)
+}
 
+// nextCatalog makes the catalog of a plan. Unchanged relations keep running. New and changed ones start empty, and may be
+// handed state at Commit. It reads no running state: was has the catalog and the settings of e; see Draft.
+func (e *Engine) nextCatalog(d *ddl.Plan, was *Engine) (next *catalog, err error) {
+	next = newCatalog(d.Next)
+	for _, declared := range d.Next.Relations {
+		r := was.cat.find(declared.Name)
+		if r == nil || r.Relation != declared {
+			if r, err = e.newRelation(declared, was); err != nil {
+				return nil, err
+			}
+		}
+		next.add(r)
+	}
+	return next, nil
+}
+
+// cutOver sets the event time from which the rows of upgraded tables get new IDs.
+func (e *Engine) cutOver(d *ddl.Plan) {
 	for _, m := range d.Continues {
 		if m.GetsNewIDs {
 			m.Is.IDsFrom = e.cat.newestRowTime(e.cat.find(m.Was.Name)) + 1
 		}
 	}
+}
 
-	// Unchanged relations keep running. New and changed ones start empty, and may be handed state at Commit.
-	p := &Plan{Plan: d, entry: e.lastIndex, level: e.level, e: e, was: e.cat, next: newCatalog(d.Next)}
-	for _, r := range d.Next.Relations {
-		if was := e.cat.find(r.Name); was != nil && was.Relation == r {
-			p.next.add(was)
-		} else if err := e.addRelation(p.next, r, d.Replaces[r]); err != nil {
-			return nil, err
+// completePlan adds to a plan what depends on the running state.
+func (e *Engine) completePlan(d *ddl.Plan, next *catalog) (*Plan, error) {
+	p := &Plan{Plan: d, entry: e.lastIndex, level: e.level, e: e, was: e.cat, next: next}
+	for _, r := range next.list {
+		if r != e.cat.find(r.Name) {
+			e.startRelation(next, r, d.Replaces[r.Relation])
 		}
 	}
 

@@ -113,7 +113,7 @@ func passesAllReadings(root plan.Node, c *ddl.Catalog) bool {
 			return plan.IsStreaming(n)
 		case *plan.Scan:
 			if r := c.Find(n.Table); n.Stream && r != nil && r.Kind == ddl.KindStreaming {
-				return !passesAllReadings(r.Query.Root, c)
+				return !ddl.Derived(c, r, "passes all readings", func() bool { return passesAllReadings(r.Query.Root, c) })
 			}
 			return ddl.IsSystemStream(n.Table)
 		}

@@ -12,10 +12,19 @@ import (
 	"signalbox/engine/stream/results"
 )
 
-// addRelation creates the running relation for the declaration d and adds it to a catalog. The relation inherits the
-// bookkeeping of the one that it replaces; replaces is nil for a new relation.
-func (e *Engine) addRelation(c *catalog, d, replaces *ddl.Relation) (err error) {
-	r := &relation{Relation: d}
+// newRelation creates the running relation for a declaration, with an empty pipeline if it is a streaming table. settings
+// is e, or the copy of its settings in a Draft.
+func (e *Engine) newRelation(d *ddl.Relation, settings *Engine) (r *relation, err error) {
+	r = &relation{Relation: d}
+	if r.Kind == ddl.KindStreaming {
+		r.pipe, err = stream.Compile(r.Query, e.withTables(settings.streamOptions(r), r))
+	}
+	return r, err
+}
+
+// startRelation completes a new relation of a catalog. The relation inherits the bookkeeping of the one that it replaces;
+// replaces is nil if there is none.
+func (e *Engine) startRelation(c *catalog, r *relation, replaces *ddl.Relation) {
 	var old *relation
 	if replaces != nil {
 		old = e.cat.find(replaces.Name)
@@ -32,7 +41,7 @@ func (e *Engine) addRelation(c *catalog, d, replaces *ddl.Relation) (err error) 
 			r.backlogs = cloneBacklogs(old.backlogs)
 			r.provenance = old.provenance
 		}
-		err = e.startTable(c, r, old)
+		e.startTable(c, r, old)
 	case r.Kind == ddl.KindStatic && old != nil:
 		r.rowsVersion = old.rowsVersion + 1
 	case r.Kind == ddl.KindStream && old != nil:
@@ -47,9 +56,6 @@ func (e *Engine) addRelation(c *catalog, d, replaces *ddl.Relation) (err error) 
 		r.late = newRing(rejectedSchema, e.opt.RingRows)
 		r.rejected = newRing(rejectedSchema, e.opt.RingRows)
 	}
-
-	c.add(r)
-	return err
 }
 
 // restoreRelation plans a declaration as it was planned before, and adds it to the engine's catalog without rows or
@@ -59,16 +65,19 @@ func (e *Engine) restoreRelation(was *ddl.Relation) (*relation, error) {
 	if err != nil {
 		return nil, err
 	}
+	r, err := e.newRelation(d, e)
+	if err != nil {
+		return nil, err
+	}
+
 	e.cat.Add(d)
-	err = e.addRelation(e.cat, d, nil)
-	return e.cat.find(d.Name), err
+	e.cat.add(r)
+	e.startRelation(e.cat, r, nil)
+	return r, nil
 }
 
-// startTable gives a streaming table an empty pipeline and a store for its results.
-func (e *Engine) startTable(c *catalog, r, old *relation) (err error) {
-	if r.pipe, err = e.compile(r, nil); err != nil {
-		return err
-	}
+// startTable gives a streaming table a store for its results.
+func (e *Engine) startTable(c *catalog, r, old *relation) {
 	r.results = results.New(r.Schema, e.opt.ResultRows)
 
 	isStreamingTable := func(name string) bool { return c.isKind(name, ddl.KindStreaming) }
@@ -97,19 +106,22 @@ func (e *Engine) startTable(c *catalog, r, old *relation) (err error) {
 	if onEvicted := e.opt.Evicted; onEvicted != nil {
 		r.results.Evicted = func(rows *column.Batch, ids []RowID, revisions []uint32) { onEvicted(r.Name, rows, ids, revisions) }
 	}
-	return nil
 }
 
 // compile makes the pipeline of a streaming table. Unless write is nil, the pipeline gets the state that write encodes.
 func (e *Engine) compile(r *relation, write func(*codec.Writer)) (*stream.Pipeline, error) {
-	opt := e.streamOptions(r)
+	return compileWith(r, e.withTables(e.streamOptions(r), r), write)
+}
+
+// withTables adds to the options of a table's pipeline its access to the other tables.
+func (e *Engine) withTables(opt stream.Options, r *relation) stream.Options {
 	tables := e.tablesOf(r)
 	opt.Static = tables.static
 	opt.StaticVersion = tables.staticVersion
 	opt.Recompute = tables.recomputer()
 	opt.Rows = e.currentRowsOf
 	opt.Prepared = tables.preparedSide
-	return compileWith(r, opt, write)
+	return opt
 }
 
 func compileWith(r *relation, opt stream.Options, write func(*codec.Writer)) (*stream.Pipeline, error) {

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"strings"
 
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
@@ -12,18 +13,25 @@ import (
 
 // deviceColumns names the columns of a streaming table that copy the key of a stream, and that no revision changes.
 func (e *Engine) deviceColumns(r *relation) []string {
-	columns := e.cat.deviceColumns(r, slices.Equal)
+	columns := e.cat.deviceColumns(r, sameKey)
 	if columns == nil && e.features().Has(feature.SharedDeviceKey) {
-		columns = e.cat.deviceColumns(r, includes)
+		columns = e.cat.deviceColumns(r, includingKey)
 	}
 	return columns
 }
 
-// keyMatch reports whether the declared key of a stream counts as another key.
-type keyMatch func(declared, key []string) bool
+// keyMatch says when the declared key of a stream counts as another key.
+type keyMatch uint8
 
-// includes is the keyMatch that accepts a declared key if it has all columns of the other key.
-func includes(declared, key []string) bool {
+const (
+	sameKey      keyMatch = iota
+	includingKey          // the declared key has all columns of the other one
+)
+
+func (m keyMatch) accepts(declared, key []string) bool {
+	if m == sameKey {
+		return slices.Equal(declared, key)
+	}
 	return !slices.ContainsFunc(key, func(name string) bool { return !slices.Contains(declared, name) })
 }
 
@@ -46,12 +54,18 @@ func (c *catalog) deviceColumns(r *relation, matches keyMatch) []string {
 func (c *catalog) keyLineage(r *relation, key []string, matches keyMatch) lineage.Rows {
 	switch {
 	case r != nil && r.Kind == ddl.KindStreaming:
-		return lineage.Of(r.Query.Root, func(s *plan.Scan) lineage.Rows {
-			rows := c.keyLineage(c.find(s.Table), key, matches)
-			rows.Retracts = false // so that ranking across devices counts as mixing them
-			return rows
+		type question struct {
+			key     string
+			matches keyMatch
+		}
+		return ddl.Derived(c.Catalog, r.Relation, question{strings.Join(key, ","), matches}, func() lineage.Rows {
+			return lineage.Of(r.Query.Root, func(s *plan.Scan) lineage.Rows {
+				rows := c.keyLineage(c.find(s.Table), key, matches)
+				rows.Retracts = false // so that ranking across devices counts as mixing them
+				return rows
+			})
 		})
-	case r == nil || !matches(r.Entity, key):
+	case r == nil || !matches.accepts(r.Entity, key):
 		return lineage.Rows{}
 	}
 	return lineage.Rows{Copies: lists.Map(key, func(name string) []int { return []int{ddl.Ordinal(r.Schema, name)} })}

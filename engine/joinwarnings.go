@@ -34,11 +34,11 @@ func (p *Plan) WarnOfCostlyJoins() {
 
 // touches reports whether the plan changes the named declaration, or loads new rows into one of the tables in reads.
 func (p *Plan) touches(kind ddl.Kind, name string, reads []string) bool {
-	declared := func(s ddl.Step) bool { return s.Kind == kind && s.Name == name && s.Effect != ddl.Unchanged }
+	declared := func(s *ddl.Step) bool { return s.Name == name && s.Effect != ddl.Unchanged }
 	read := func(t tableRows) bool {
 		return slices.ContainsFunc(reads, func(name string) bool { return p.next.find(name) == t.table })
 	}
-	return slices.ContainsFunc(p.Steps, declared) || slices.ContainsFunc(p.rows, read)
+	return slices.ContainsFunc(p.StepsOf(kind, name), declared) || slices.ContainsFunc(p.rows, read)
 }
 
 func (p *Plan) warnOfJoins(kind ddl.Kind, name string, root plan.Node) {

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 	"sort"
-	"strings"
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
@@ -12,6 +11,7 @@ import (
 	"signalbox/engine/plan"
 	"signalbox/engine/rules"
 	"signalbox/engine/stream"
+	"signalbox/internal/lists"
 )
 
 // This file has the methods with which a replay of history drives a branch.
@@ -214,8 +214,7 @@ func (p *Plan) Results(table string) Changes {
 
 // Inputs lists tables and everything that they read, after the plan.
 func (p *Plan) Inputs(tables []string) []string {
-	below := p.next.withInputs(tables, nil)
-	return slices.DeleteFunc(p.next.Names(), func(name string) bool { return !below[strings.ToLower(name)] })
+	return lists.Map(p.next.Dependencies(tables), func(r *ddl.Relation) string { return r.Name })
 }
 
 // Revise returns an empty entry that makes a branch emit the revisions that it delays for Options.ReviseEvery. The

@@ -158,9 +158,9 @@ func (c queryCatalog) explained(text string) (string, error) {
 		return "", err
 	}
 
-	p, err := analyze.Query(q, c.cat, analyze.Options{Live: true, Text: text})
+	p, err := analyze.Query(q, c.cat, analyze.Options{Live: true, Text: text, Budget: &analyze.Budget{}})
 	if err != nil || !p.Streaming {
-		if p, err = analyze.Query(q, c, analyze.Options{Text: text}); err != nil {
+		if p, err = analyze.Query(q, c, analyze.Options{Text: text, Budget: &analyze.Budget{}}); err != nil {
 			return "", locate(err)
 		}
 	}

@@ -104,8 +104,12 @@ func (e *Engine) onlyAddsOrRemovesColumns(was, r *relation) bool {
 // installed.
 func (p *Plan) backdatesRows(r *relation) bool {
 	backfilled := slices.ContainsFunc(p.handovers, func(m handover) bool { return m.to == r && m.backfilled })
+	if !backfilled || len(p.rows) == 0 {
+		return false
+	}
+
 	inputs := p.next.withInputs([]string{r.Name}, nil)
-	return backfilled && slices.ContainsFunc(p.rows, func(t tableRows) bool {
+	return slices.ContainsFunc(p.rows, func(t tableRows) bool {
 		name := t.table.Name
 		return inputs[strings.ToLower(name)] && p.was.isKind(name, ddl.KindStatic) && p.was.find(name).RowCount() > 0
 	})
@@ -250,12 +254,9 @@ func (p *Plan) Traits(table string) Traits {
 	t.Closed = p.next.staysClosed(r, feature.At(p.level))
 
 	// Combine the properties of the table with those of the tables that it reads.
-	below := p.next.withInputs([]string{table}, nil)
+	below := p.next.tablesBelow(r)
 	lateness := int64(0)
-	for _, x := range p.next.list {
-		if x.Kind != ddl.KindStreaming || !below[strings.ToLower(x.Name)] {
-			continue
-		}
+	for _, x := range below {
 		if since := max(x.Since, x.provenance.editedAt); since != 0 {
 			t.Applies = max(t.Applies, since+1)
 		}
@@ -279,7 +280,7 @@ func (p *Plan) Traits(table string) Traits {
 	t.Class = p.next.classes[r]
 	t.Moved = r.provenance.moved
 	t.Applies = max(t.Applies, t.Moved.Past())
-	t.OnlyGrows = len(p.next.tablesBelow(r)) == 1 && onlyGrows(r.Query.Root)
+	t.OnlyGrows = len(below) == 1 && onlyGrows(r.Query.Root)
 	if len(r.Reads) == 1 && p.e.features().Has(feature.StoredInputs) && !plan.Any(r.Query.Root, isEndlessOver) {
 		if input := p.next.find(r.Reads[0]); p.next.classes[input].Time.Column != "" {
 			t.Input = input.Name
@@ -327,7 +328,7 @@ func isSession(n plan.Node) bool {
 // rowsFrom returns the coverage that a table would have if its readings began at the event time t.
 func (p *Plan) rowsFrom(r *relation, t int64) coverage.Rows {
 	whole := func(string, string) (int64, bool) { return 0, false }
-	return p.analysis(p.next.Names(), whole, t).of(p.next, r)
+	return p.analysis(p.Inputs([]string{r.Name}), whole, t).of(p.next, r)
 }
 
 // Settled returns the first event time from which the rows of a bounded table need no reading before t.
@@ -436,11 +437,13 @@ func (c *catalog) dependsOnArrival(r *relation) bool {
 }
 
 // tablesBelow lists the streaming tables that r reads, directly or indirectly, followed by r itself.
-func (c *catalog) tablesBelow(r *relation) []*relation {
-	below := c.withInputs([]string{r.Name}, nil)
-	return slices.DeleteFunc(slices.Clone(c.list), func(x *relation) bool {
-		return x.Kind != ddl.KindStreaming || !below[strings.ToLower(x.Name)]
-	})
+func (c *catalog) tablesBelow(r *relation) (tables []*relation) {
+	for _, x := range c.Dependencies([]string{r.Name}) {
+		if x.Kind == ddl.KindStreaming {
+			tables = append(tables, c.find(x.Name))
+		}
+	}
+	return tables
 }
 
 // separableBy returns the name of the table's column that copies the named column of its streams. It returns "" if
@@ -457,10 +460,13 @@ func (c *catalog) separableBy(r *relation, name string) string {
 func (c *catalog) columnIn(r *relation, name string) lineage.Rows {
 	switch {
 	case r.Kind == ddl.KindStreaming:
-		rows := lineage.Of(r.Query.Root, c.columnInScans(name))
-		rows.Mixed = rows.Mixed || lineage.AcrossDevices(r.Query.Root, c.columnInScans(name)) != ""
-		rows.Retracts = false
-		return rows
+		type question struct{ column string }
+		return ddl.Derived(c.Catalog, r.Relation, question{name}, func() lineage.Rows {
+			rows := lineage.Of(r.Query.Root, c.columnInScans(name))
+			rows.Mixed = rows.Mixed || lineage.AcrossDevices(r.Query.Root, c.columnInScans(name)) != ""
+			rows.Retracts = false
+			return rows
+		})
 	case r.Kind == ddl.KindStream:
 		return lineage.Rows{Copies: [][]int{{ddl.Ordinal(r.Schema, name)}}}
 	}

@@ -12,6 +12,7 @@ import (
 	"signalbox/core/history"
 	"signalbox/core/recompute"
 	"signalbox/engine"
+	"signalbox/engine/analyze"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/internal/errcode"
@@ -30,6 +31,12 @@ type backfill struct {
 	*recompute.Planned
 	upgrades []string // see ddl.Change.Upgrade
 	keepsIDs string   // why upgrades is empty although some tables need new row IDs
+}
+
+// propose plans a change that is not in the log yet. The planning has a budget, ends with ctx, and delays nothing else.
+func (c *Catalog) propose(ctx context.Context, change ddl.Change) (*engine.Plan, error) {
+	change.Budget = &analyze.Budget{Interrupt: ctx.Err}
+	return c.State.Plan(change)
 }
 
 // planChange plans a change together with its backfill, which is nil if there is none.
@@ -59,7 +66,7 @@ func (c *Catalog) planBackfill(ctx context.Context, change ddl.Change,
 		return nil, nil, err
 	}
 
-	p, err := c.State.Plan(change)
+	p, err := c.propose(ctx, change)
 	if err != nil || c.History == nil || strings.EqualFold(fromText, "now") {
 		return p, nil, err
 	}
@@ -163,7 +170,7 @@ func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *en
 func (c *Catalog) planJob(ctx context.Context, change ddl.Change, from int64) (b *backfill, err error) {
 	b = &backfill{upgrades: change.Upgrade}
 	b.Request.Request = job.Request{Cause: job.Backfill, Tables: change.Anew, Range: engine.Period{From: from}}
-	if b.Catalog, err = c.State.Plan(change); err != nil {
+	if b.Catalog, err = c.propose(ctx, change); err != nil {
 		return nil, err
 	}
 

@@ -148,9 +148,6 @@ type Answer struct {
 	Estimate *Estimate `json:"estimate,omitempty"` // the work of the backfill, if there is one
 }
 
-// MaxTextBytes bounds the SQL and the rules of one change, which are one entry of the log.
-const MaxTextBytes = 8 << 20
-
 // maxTries is how often a change is planned before it fails because of concurrent changes to the declarations.
 const maxTries = 10
 
@@ -173,8 +170,7 @@ func (c *Catalog) Apply(ctx context.Context, r Request) (a Answer, err error) {
 		size += len(d.Text)
 	}
 	if size > MaxTextBytes {
-		return Answer{}, errcode.Errorf(errcode.Invalid,
-			"the SQL and the rules have %d bytes, at most %d are allowed (MaxTextBytes); apply them in several steps", size, MaxTextBytes)
+		return Answer{}, errTooMuchText
 	}
 
 	change.Set = r.Set
@@ -419,16 +415,14 @@ func (c *Catalog) describeSinkChanges(p *engine.Plan) {
 	}
 
 	for _, from := range sinks.Tables(before) {
-		i := slices.IndexFunc(p.Steps, func(s ddl.Step) bool {
-			return s.Kind == ddl.KindStreaming && strings.EqualFold(s.Name, from.Name)
-		})
-		if i < 0 {
+		steps := p.StepsOf(ddl.KindStreaming, from.Name)
+		if steps == nil {
 			continue
 		}
 
 		for _, s := range c.sinks().All {
 			if what, _ := s.Change(from, next[strings.ToLower(from.Name)]); what != "" {
-				p.Steps[i].Storage = append(p.Steps[i].Storage, what)
+				steps[0].Storage = append(steps[0].Storage, what)
 			}
 		}
 	}

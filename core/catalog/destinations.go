@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"signalbox/core/notify"
@@ -24,9 +25,7 @@ const verifyTimeout = 10 * time.Second
 func plannedTables(p *engine.Plan) []sinks.Table {
 	_, after := p.Tables()
 	return slices.DeleteFunc(sinks.Tables(after), func(t sinks.Table) bool {
-		return !slices.ContainsFunc(p.Steps, func(s ddl.Step) bool {
-			return s.Kind == ddl.KindStreaming && s.Name == t.Name
-		})
+		return p.StepsOf(ddl.KindStreaming, t.Name) == nil
 	})
 }
 
@@ -150,6 +149,11 @@ func planDestinations(p *engine.Plan) {
 	warnOfExpiringTotals(p)
 
 	before, _ := p.Tables()
+	former := map[string]sinks.Table{}
+	for _, t := range sinks.Tables(before) {
+		former[strings.ToLower(t.Name)] = t
+	}
+
 	running := slices.ContainsFunc(p.Was.Relations, func(r *ddl.Relation) bool { return r.Set != ddl.SystemSet })
 	for _, t := range plannedTables(p) {
 		step := p.Step(ddl.KindStreaming, t.Name)
@@ -163,7 +167,7 @@ func planDestinations(p *engine.Plan) {
 			p.Warn(step.Kind, t.Name, "agents compute it for an on-board rule, but ignore its destinations")
 		}
 
-		was, _ := recompute.FindTable(before, t.Name)
+		was := former[strings.ToLower(t.Name)]
 		isNew := step.Effect == ddl.IsNew || to.CassandraTable != was.Destinations.CassandraTable
 		planOwnedRows(p, step, &t, to.CassandraTable != "" && isNew, running)
 

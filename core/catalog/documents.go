@@ -12,6 +12,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
+	"signalbox/internal/yamlfile"
 )
 
 // documentKinds are the kinds of declaration that YAML files may contain besides alert rules.
@@ -24,8 +25,20 @@ var documentKinds = []document.Kind{
 
 // readYAML adds the alert rules and the documents of a YAML file to a change. declared maps each document seen so far
 // to its file, to detect duplicates.
-func readYAML(c *ddl.Change, f ddl.File, declared map[string]string) error {
-	docs, rules, errs := document.Read(f, documentKinds)
+func readYAML(c *ddl.Change, f ddl.File, declared map[string]string, size *changeSize) error {
+	if err := yamlfile.CheckCost(f.Name, []byte(f.Text)); err != nil {
+		return err
+	}
+	parts, err := yamlfile.Parse(f.Name, []byte(f.Text))
+	if err != nil {
+		c.Rules = append(c.Rules, f) // the reader of the rules reports the syntax error, together with other mistakes
+		return nil
+	}
+	if err := size.addExpanded(parts); err != nil {
+		return err
+	}
+
+	docs, rules, errs := document.ReadParsed(parts, documentKinds)
 	if rules {
 		c.Rules = append(c.Rules, f)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"signalbox/core/memory"
 	"signalbox/engine"
+	"signalbox/engine/analyze"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/static"
@@ -56,13 +58,16 @@ func Disk(name, path string) File {
 }
 
 // Text reads the whole file, and converts it from the encoding in which it was saved.
-func (f File) Text() (string, error) {
+func (f File) Text() (string, error) { return f.textUpTo(math.MaxInt64) }
+
+// textUpTo is Text, but stops after limit bytes.
+func (f File) textUpTo(limit int64) (string, error) {
 	in, err := f.Open()
 	if err != nil {
 		return "", err
 	}
 	defer in.Close()
-	text, err := io.ReadAll(textfile.Reader(in))
+	text, err := io.ReadAll(io.LimitReader(textfile.Reader(in), limit))
 	if err != nil {
 		return "", errcode.Errorf(errcode.Invalid, "%s: %w", f.Name, err)
 	}
@@ -121,14 +126,16 @@ func TableOf(f File) string { return strings.TrimSuffix(filepath.Base(f.Name), f
 // Read turns files into a change, and the files with the rows of its static tables. It does not parse those rows.
 func Read(files []File) (c ddl.Change, rows []Rows, err error) {
 	declared := map[string]string{}
+	var size changeSize
 	for _, f := range files {
+		var text ddl.File
 		switch ext := strings.ToLower(filepath.Ext(f.Path)); {
 		case ext == ".sql":
-			c.SQL, err = appendText(c.SQL, f)
+			text, err = size.read(f, MaxTextBytes, "MaxTextBytes")
+			c.SQL = append(c.SQL, text)
 		case ext == ".yaml", ext == ".yml":
-			var text string
-			if text, err = f.Text(); err == nil {
-				err = readYAML(&c, ddl.File{Name: f.Name, Text: text}, declared)
+			if text, err = size.read(f, MaxFileBytes, "MaxFileBytes"); err == nil {
+				err = readYAML(&c, text, declared, &size)
 			}
 		case IsRows(f.Path):
 			r := Rows{File: f, Table: TableOf(f)}
@@ -177,11 +184,6 @@ func (f File) Caused(err error) bool {
 	return err != nil && f.Caused(errors.Unwrap(err))
 }
 
-func appendText(files []ddl.File, f File) ([]ddl.File, error) {
-	text, err := f.Text()
-	return append(files, ddl.File{Name: f.Name, Text: text}), err
-}
-
 // Plan plans the change that files declare, with the rows of static tables, on an engine outside a cluster.
 func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 	change, rows, err := Read(files)
@@ -192,6 +194,7 @@ func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 		return nil, err
 	}
 
+	change.Budget = &analyze.Budget{}
 	p, err := eng.Plan(change)
 	if err == nil {
 		_, err = setRows(p, rows)

@@ -103,7 +103,7 @@ func (c *Catalog) declareAhead(ctx context.Context, change *ddl.Change, files []
 	if err := c.checkAhead(p, files); err != nil {
 		return err
 	}
-	alone, err := c.State.Plan(first)
+	alone, err := c.propose(ctx, first)
 	if err == nil && len(alone.Begins()) > 0 {
 		err = errcode.Errorf(errcode.Invalid, "%s would start empty", wording.Few(alone.Begins(), maxNamedTables))
 	}

@@ -33,7 +33,7 @@ func (c *Catalog) pollEdited(ctx context.Context, change *ddl.Change, files []Ro
 
 	trial := *change
 	trial.FindsPolls = true
-	p, err := c.State.Plan(trial)
+	p, err := c.propose(ctx, trial)
 	if err != nil { // the real plan will report this error
 		return files, nil
 	}

@@ -32,7 +32,7 @@ func (c *Catalog) planUpgrades(ctx context.Context, planner changePlanner, chang
 		return nil, nil, err
 	}
 
-	first, err := c.State.Plan(*change)
+	first, err := c.propose(ctx, *change)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -192,7 +192,7 @@ func (b *backfill) doubledByNewIDs(first *engine.Plan) string {
 			return "history does not cover all rows of " + t.Name + ", and none of its columns has the time that tells " +
 				"which, so new IDs would double them; declare its query under another name instead"
 		}
-		if input := b.revisesUncovered(t, a.Since); input != "" {
+		if input := b.revisesUncovered(t, a.Since, map[*ddl.Relation]bool{}); input != "" {
 			return "late readings can still revise rows of " + input + " from before the recomputed range, and new IDs " +
 				"would double them in " + t.Name + "; use an earlier --from, or wait until their allowed_lateness is over"
 		}
@@ -202,11 +202,12 @@ func (b *backfill) doubledByNewIDs(first *engine.Plan) string {
 
 // revisesUncovered returns the name of a table that can still revise rows of t up to an event time, or "" if there is
 // none. A recomputed aggregate leaves out the windows from before its range, but a table without an aggregate passes on
-// all revisions of its inputs.
-func (b *backfill) revisesUncovered(t *ddl.Relation, until int64) string {
-	if until == 0 || t.Kind != ddl.KindStreaming || t.Changelog == plan.AppendOnly {
+// all revisions of its inputs. seen has the tables that the search has reached by another path.
+func (b *backfill) revisesUncovered(t *ddl.Relation, until int64, seen map[*ddl.Relation]bool) string {
+	if until == 0 || t.Kind != ddl.KindStreaming || t.Changelog == plan.AppendOnly || seen[t] {
 		return ""
 	}
+	seen[t] = true
 
 	if len(plan.Aggregates(t.Query.Root)) > 0 {
 		if !slices.Contains(b.Tables, t.Name) && b.Catalog.Traits(t.Name).StateFrom <= until {
@@ -216,7 +217,7 @@ func (b *backfill) revisesUncovered(t *ddl.Relation, until int64) string {
 	}
 
 	for _, name := range t.Reads {
-		if input := b.revisesUncovered(b.Catalog.Next.Find(name), until); input != "" {
+		if input := b.revisesUncovered(b.Catalog.Next.Find(name), until, seen); input != "" {
 			return input
 		}
 	}

@@ -49,7 +49,11 @@ func Read(f ddl.File, kinds []Kind) (docs []ddl.Document, rules bool, errs []err
 	if err != nil {
 		return nil, true, nil // the reader of the rules reports the syntax error
 	}
+	return ReadParsed(parts, kinds)
+}
 
+// ReadParsed is Read for a file that has been parsed.
+func ReadParsed(parts []*yamlfile.Node, kinds []Kind) (docs []ddl.Document, rules bool, errs []error) {
 	for _, part := range parts {
 		for _, entry := range part.Map {
 			i := slices.IndexFunc(kinds, func(k Kind) bool { return k.Key == entry.Key.Text })

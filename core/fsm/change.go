@@ -104,14 +104,40 @@ func decodeChange(d []byte) (c Change, err error) {
 	return c, err
 }
 
-// Plan works out what a change would do, without applying it.
-func (m *Machine) Plan(c ddl.Change) (*engine.Plan, error) {
+// Plan works out what a change would do, without applying it. While a proposal, which has a Budget, is planned, entries
+// and queries go on. The error is then ddl.ErrOutdated if an entry has changed the declarations.
+func (m *Machine) Plan(c ddl.Change) (p *engine.Plan, err error) {
+	var draft *engine.Draft
+	err = m.whileAlive(func(e *engine.Engine) (err error) {
+		if c.Budget == nil {
+			p, err = e.Plan(c)
+		} else {
+			draft = engine.NewDraft(e)
+		}
+		return err
+	})
+	if draft == nil {
+		return p, err
+	}
+
+	if err := draft.Plan(c); err != nil {
+		return nil, err
+	}
+	err = m.whileAlive(func(e *engine.Engine) (err error) {
+		p, err = draft.Finish(e)
+		return err
+	})
+	return p, err
+}
+
+// whileAlive calls f between two entries, unless the machine has stopped.
+func (m *Machine) whileAlive(f func(*engine.Engine) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.dead != nil {
-		return nil, m.dead
+		return m.dead
 	}
-	return m.st.engine.Plan(c)
+	return f(m.st.engine)
 }
 
 // Documents returns the documents of one kind, sorted by name, as of the last entry applied here.
@@ -138,6 +164,9 @@ func (m *Machine) applyChange(d []byte) error {
 	}
 
 	s := m.st
+	if len(c.Uploads)+len(c.Learn.Tables)+len(c.Job.Tables) > 0 {
+		m.ordinary.Store(0) // it loads rows, or the state of a backfill
+	}
 
 	err = m.activate(&c)
 	m.announced = nil
@@ -187,6 +216,9 @@ func (m *Machine) activate(c *Change) error {
 		}
 	}
 
+	if len(p.Continues) > 0 || p.HasLargeJoins() {
+		m.ordinary.Store(0) // it migrates state, or builds joins
+	}
 	s.recordLabelOrigins()
 	if err := p.Commit(); err != nil {
 		return err

@@ -100,6 +100,8 @@ type Machine struct {
 	hadLogin atomic.Bool
 	desired  atomic.Pointer[fleet.Desired]
 
+	ordinary atomic.Uint64 // see OrdinaryEntry
+
 	// These fields are scratch space for the current entry, and are reused for the next one.
 	items    []Item
 	results  []Result
@@ -249,6 +251,8 @@ func (m *Machine) Outbox() *outbox.Outbox {
 
 // Apply implements raftstore.StateMachine. The result is a []Result, one per item.
 func (m *Machine) Apply(e raftstore.Entry) (res any) {
+	m.ordinary.Store(e.Index)
+	defer m.ordinary.Store(0)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -272,6 +276,14 @@ func (m *Machine) Apply(e raftstore.Entry) (res any) {
 	}
 	return res
 }
+
+// OrdinaryEntry returns the index of the entry that is being applied, or that waits for the lock. It returns 0 between
+// entries, and for an entry that may rightly take long, because it loads, repairs or migrates any amount of state.
+func (m *Machine) OrdinaryEntry() uint64 { return m.ordinary.Load() }
+
+// longItems are the items whose work depends on the size of the state. An ItemChange decides for itself.
+var longItems = []ItemKind{ItemRaise, ItemForget, ItemTombstone, ItemRetireDevice, ItemMark, ItemJob, ItemRefresh,
+	ItemImport, ItemRows, ItemKnownKeys}
 
 // panicked stops this machine: its state is undefined. The node rebuilds from its snapshot and tries again.
 func (m *Machine) panicked(index uint64, p any) error {
@@ -314,6 +326,9 @@ func (m *Machine) apply(e raftstore.Entry, poison bool) any {
 	m.clock.Store(s.tick)
 
 	for _, it := range items {
+		if slices.Contains(longItems, it.Kind) {
+			m.ordinary.Store(0)
+		}
 		r := m.applyItem(it, poison)
 		r.Index = e.Index
 		if it.Action != nil && r.Verdict == Applied {

@@ -231,9 +231,13 @@ func askFor(table sinks.Table, rows *engine.Backfill, groups engine.Groups) engi
 
 // FindTable returns the description of the streaming table with this name, if there is one.
 func FindTable(relations []engine.TableInfo, name string) (t sinks.Table, ok bool) {
-	tables := sinks.Tables(relations)
-	if i := slices.IndexFunc(tables, func(t sinks.Table) bool { return strings.EqualFold(t.Name, name) }); i >= 0 {
-		return tables[i], true
+	for i := range relations {
+		if !strings.EqualFold(relations[i].Name, name) {
+			continue
+		}
+		if found := sinks.Tables(relations[i : i+1]); len(found) > 0 {
+			return found[0], true
+		}
 	}
 	return t, false
 }

@@ -17,72 +17,41 @@ type Dialect interface {
 	Unify(values ...expr.Expr) ([]expr.Expr, error)
 }
 
-// AdHoc is like Query, but for a client's statement. The dialect may be nil, for Spark's SQL. If interrupt is not nil,
-// it is polled during planning, and an error from it ends the planning.
+// AdHoc is like Query, but for a client's statement, which gets a Budget of its own. The dialect may be nil, for
+// Spark's SQL. interrupt is Budget.Interrupt.
 func AdHoc(q *sql.Query, cat Catalog, opt Options, d Dialect, interrupt func() error) (out *plan.Query, err error) {
+	opt.Budget = &Budget{Interrupt: interrupt}
 	a := begin(cat, opt)
 	a.dialect = d
-	a.interrupt = interrupt
 	a.adHoc = true
 
-	defer func() {
-		switch p := recover().(type) {
-		case nil:
-		case interrupted:
-			out = nil
-			err = p.cause
-		default:
-			panic(p)
-		}
-	}()
-
 	err = expr.Try(func() { out = a.analyze(q) })
+	if ended := opt.Budget.Err(); ended != nil {
+		return nil, ended
+	}
 	return out, err
 }
 
-// interrupted is the panic value for an interrupt. It is not an *expr.Error, so expr.Try does not catch it and the planner
-// does not attempt an alternative.
-type interrupted struct{ cause error }
-
-// poll ends the analysis if the query has been interrupted.
-func (a *analyzer) poll() {
-	if a.interrupt == nil {
-		return
-	}
-	if err := a.interrupt(); err != nil {
-		panic(interrupted{err})
-	}
-}
-
-// maxExpanded limits the number of nodes in an expression of an interruptible query. A query within sql.MaxQueryBytes
-// cannot reach it by writing the nodes out.
-const maxExpanded = 1 << 20
-
-// bind returns the typed expression of e. BETWEEN, CASE x and nullif use an operand twice, so nesting them doubles the
-// expression at each level. That is refused here, because the later passes over an expression cannot be interrupted.
+// bind returns the typed expression of e.
 func (b *binder) bind(e sql.Expr) expr.Expr {
-	b.a.poll()
+	b.a.spend(1)
 	x, ok := b.sortedOutput(e)
 	if !ok {
 		x = b.bindNode(e)
 	}
-
-	// A chain such as a AND b AND c is not measured at each link, which would take quadratic time.
-	if _, chain := e.(*sql.Binary); b.a.interrupt != nil && !chain && expr.Nodes(x, maxExpanded) > maxExpanded {
-		panic(fail(e.Position(), "QUERY_TOO_LARGE", "54000",
-			"the expression expands to more than %d parts; compute its inner part in a sub-query", maxExpanded))
-	}
-
-	b.a.poll()
+	b.a.spendOnExpr(e, x)
 	return x
 }
 
 // call binds a function or operator of the query in its dialect. The body of a declared function is always Spark's SQL.
-func (b *binder) call(pos sql.Pos, name string, args ...expr.Expr) expr.Expr {
+func (b *binder) call(pos sql.Pos, name string, args ...expr.Expr) (x expr.Expr) {
 	if b.a.dialect == nil || inFunction(pos) {
-		return b.a.asDeclared(call(pos, name, args...))
+		x = b.a.asDeclared(call(pos, name, args...))
+	} else {
+		x = checked(pos)(b.a.dialect.Call(name, args...))
 	}
-	return checked(pos)(b.a.dialect.Call(name, args...))
+	b.a.spendOnPatterns(pos, x)
+	return x
 }
 
 // inFunction reports whether pos is in the body of a declared function. The inliner gives such syntax negative lines.

@@ -78,10 +78,11 @@ func (s *selection) aggregate() {
 // bindCalls binds the aggregates and gives each distinct one a column of the output.
 func (s *selection) bindCalls(input *binder, n *plan.Aggregate, out *rel, calls []*sql.Call) {
 	s.b.calls = map[*sql.Call]expr.Expr{}
+	placed := callIndex{}
 	// place adds an aggregate to the operator and returns its output column.
 	place := func(c *sql.Call, call plan.AggCall) expr.Expr {
 		call = s.restrictToReadings(c, call)
-		at := len(n.Keys) + addCall(n, call)
+		at := len(n.Keys) + placed.add(n, call)
 		if at == len(out.attrs) {
 			// The aggregate is new, so it has no column yet.
 			out.attrs = append(out.attrs, attr{name: oneLine(c.Text), typ: call.Func.Result(), hidden: true})
@@ -147,15 +148,16 @@ func (s *selection) outerAggregates(e sql.Expr) []*sql.Call {
 	return out
 }
 
-// addCall adds an aggregate to n unless n already has the same one. It returns the index of the aggregate in n.Calls.
-func addCall(n *plan.Aggregate, c plan.AggCall) int {
-	for i, have := range n.Calls {
-		if have.Key == c.Key {
-			return i
-		}
+// callIndex has the index of each aggregate in the Calls of one operator, by its Key.
+type callIndex map[string]int
+
+// add adds an aggregate to n unless n already has the same one. It returns the index of the aggregate in n.Calls.
+func (known callIndex) add(n *plan.Aggregate, c plan.AggCall) int {
+	if _, ok := known[c.Key]; !ok {
+		known[c.Key] = len(n.Calls)
+		n.Calls = append(n.Calls, c)
 	}
-	n.Calls = append(n.Calls, c)
-	return len(n.Calls) - 1
+	return known[c.Key]
 }
 
 // keyAttr describes the output column of a grouping key. A plain column keeps its name, and any other key is hidden.

@@ -52,6 +52,7 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 	}
 
 	r = r.visible()
+	a.spendOnPlan(r.node)
 	a.addWindowNotes(r.node)
 	out := &plan.Query{Root: r.node, SQL: opt.Text, Clock: a.clock, Notes: a.notes, Notices: slices.Compact(a.notices)}
 
@@ -62,7 +63,7 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 		out.Root = pushDown(out.Root)
 		// A constant expression that fails is not folded. It then fails for each row, and not at all if there are no
 		// rows.
-		plan.RewriteExprs(out.Root, func(e expr.Expr) expr.Expr { a.poll(); return expr.Fold(e) })
+		plan.RewriteExprs(out.Root, func(e expr.Expr) expr.Expr { a.spend(1); return expr.Fold(e) })
 	}
 
 	markTakesLate(out.Root)

@@ -20,6 +20,8 @@ type analyzer struct {
 	operators int                   // number of operators so far, at most MaxOperators
 	positions map[plan.Node]sql.Pos // where each operator was written, for errors that are found later
 
+	patternSize int // instructions of the regular expressions so far, see MaxPatternSize
+
 	collectErrors bool    // continue after an error where that is possible
 	errs          []error // the distinct errors that were collected
 
@@ -41,9 +43,8 @@ type analyzer struct {
 	impliesWatermark bool // every stream has a WATERMARK without a delay
 
 	// These fields are only set by AdHoc.
-	dialect   Dialect      // nil for Spark's SQL
-	interrupt func() error // may be nil
-	adHoc     bool
+	dialect Dialect // nil for Spark's SQL
+	adHoc   bool
 }
 
 // nested plans a query inside another query, which starts again at the first step of the analysis. All other calls go
@@ -106,7 +107,7 @@ func (a *analyzer) mark(n plan.Node, pos sql.Pos) {
 	}
 	a.positions[n] = pos
 
-	a.poll()
+	a.spend(1)
 	a.operators++
 	if a.operators > MaxOperators {
 		panic(fail(pos, "QUERY_TOO_LARGE", "54000",
@@ -278,6 +279,9 @@ type Options struct {
 	Declared int
 	// AsFormerRule plans a rule without the corrections of feature.CorrectedRules.
 	AsFormerRule bool
+
+	// Budget limits the analysis of what a user asks or proposes. It is nil for a declaration that has been accepted.
+	Budget *Budget
 
 	// Ordered, if set, is called for each first or last that is computed by event time.
 	Ordered func(Ordered)

@@ -188,7 +188,7 @@ func (g *grouping) key(e sql.Expr) (expr.Expr, bool) {
 
 	text, known := g.subs[e]
 	if !known {
-		if hasSubquery(e) {
+		if g.isLongerThanKeys(e) || hasSubquery(e) {
 			return nil, false
 		}
 		probe := *g.input
@@ -204,6 +204,24 @@ func (g *grouping) key(e sql.Expr) (expr.Expr, bool) {
 		return g.cols[i], true
 	}
 	return nil, false
+}
+
+// isLongerThanKeys reports whether e is a chain such as a + b + c with more links than the text of any key has bytes.
+// Binding such a chain again at each of its links would take quadratic time.
+func (g *grouping) isLongerThanKeys(e sql.Expr) bool {
+	links := 100 // a short chain is always compared
+	for _, text := range g.texts {
+		links = max(links, len(text))
+	}
+
+	for range links {
+		link, ok := e.(*sql.Binary)
+		if !ok {
+			return false
+		}
+		e = link.L
+	}
+	return true
 }
 
 // lambda binds x -> body as an argument of the higher-order function c. before holds the arguments that precede it.

@@ -15,6 +15,12 @@ import (
 
 // from plans a FROM clause.
 func (a *analyzer) from(r sql.Relation, sc scope) *rel {
+	out := a.fromItem(r, sc)
+	a.spend(len(out.attrs))
+	return out
+}
+
+func (a *analyzer) fromItem(r sql.Relation, sc scope) *rel {
 	switch r := r.(type) {
 	case nil:
 		n := &plan.Values{Out: &column.Schema{Time: -1}, Rows: [][]column.Datum{{}}}

@@ -2,6 +2,7 @@ package analyze
 
 import (
 	"cmp"
+	"slices"
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
@@ -13,9 +14,13 @@ import (
 // query plans a query expression.
 func (a *analyzer) query(q *sql.Query, sc scope) *rel {
 	// Each common table expression sees only those before it.
+	sc.ctes = slices.Clip(sc.ctes)
+	if len(q.With) > 0 {
+		a.spend(len(sc.ctes) + len(q.With)) // the list is copied
+	}
 	for _, c := range q.With {
-		seen := scope{ctes: append([]cte(nil), sc.ctes...), outer: sc.outer, row: sc.row}
-		sc.ctes = append(seen.ctes[:len(seen.ctes):len(seen.ctes)], cte{
+		seen := scope{ctes: slices.Clip(sc.ctes), outer: sc.outer, row: sc.row}
+		sc.ctes = append(sc.ctes, cte{
 			name:      c.Name,
 			columns:   c.Columns,
 			query:     c.Query,

@@ -32,6 +32,27 @@ type rel struct {
 	node  plan.Node
 	attrs []attr
 	delay int64 // the delay of the watermark below in µs, if there is one
+
+	index *nameIndex // see named
+}
+
+// nameIndex has the ordinals of a rel's columns by sql.FoldName.
+type nameIndex struct {
+	of       *rel // a copy of the rel needs its own index
+	size     int  // the columns that it covers; more may be appended
+	ordinals map[string][]int
+}
+
+// named returns the ordinals of the columns with a name, ignoring case. A column must not be renamed after the first call.
+func (r *rel) named(name string) []int {
+	if r.index == nil || r.index.of != r {
+		r.index = &nameIndex{of: r, ordinals: map[string][]int{}}
+	}
+	for x := r.index; x.size < len(r.attrs); x.size++ {
+		key := sql.FoldName(r.attrs[x.size].name)
+		x.ordinals[key] = append(x.ordinals[key], x.size)
+	}
+	return r.index.ordinals[sql.FoldName(name)]
 }
 
 func newRel(n plan.Node, table string) *rel {
@@ -130,8 +151,8 @@ func (r *rel) lookup(parts []string) (found []int, used int) {
 	// The longest qualifier wins: a.b is column b of table a before field b of column a.
 	for n := len(parts) - 1; n >= 1; n-- {
 		table := strings.Join(parts[:n], ".")
-		for i, a := range r.attrs {
-			if a.table != "" && sameTable(a.table, table) && strings.EqualFold(a.name, parts[n]) {
+		for _, i := range r.named(parts[n]) {
+			if a := r.attrs[i]; a.table != "" && sameTable(a.table, table) {
 				found = append(found, i)
 			}
 		}
@@ -140,8 +161,9 @@ func (r *rel) lookup(parts []string) (found []int, used int) {
 		}
 	}
 
-	for i, a := range r.attrs {
-		matches := !a.hidden && a.name != "" && strings.EqualFold(a.name, parts[0])
+	for _, i := range r.named(parts[0]) {
+		a := r.attrs[i]
+		matches := !a.hidden && a.name != ""
 		shadowed := a.ownWindow && len(found) > 0
 		if matches && !shadowed {
 			found = append(found, i)

@@ -356,9 +356,10 @@ func (b *binder) correlatedAggregate(e *sql.ScalarSubquery, in *plannedSubquery)
 	// full maps each aggregate to its column after the join, and empty to its value over no rows.
 	full := map[*sql.Call]expr.Expr{}
 	empty := map[*sql.Call]expr.Expr{}
+	placed := callIndex{}
 	for _, c := range findCalls(in.sel.Items[0].Expr, isAggregate) {
 		call := own.aggregateCall(c)
-		at := addCall(n, call)
+		at := placed.add(n, call)
 		if len(n.Keys)+at == len(out.attrs) {
 			out.attrs = append(out.attrs, attr{typ: call.Func.Result(), hidden: true})
 		}

@@ -64,6 +64,7 @@ type Relation struct {
 	hasOptions bool
 	Definition keyed.Definition
 	Keyed      *keyed.Table // the rows; nil if a file owns the table
+	captured   *keyed.Rows  // stands in for the rows of Keyed in a Detached
 	Log        keyed.Log
 	Failure    keyed.Failure
 	Notes      keyed.Notes
@@ -132,60 +133,39 @@ type Document struct {
 // id returns the item.id of the document, which also names it in messages.
 func (d Document) id() string { return string(d.Kind) + " " + d.Name }
 
-func (d Document) same(x Document) bool { return d.Kind == x.Kind && d.Name == x.Name }
-
 // Catalog holds all declarations.
 type Catalog struct {
 	Relations []*Relation // in an order in which every streaming table comes after what it reads
 	Rules     []*Rule     // sorted by group and name
 	Documents []Document  // sorted by kind and name
-	byName    map[string]*Relation
+
+	positions map[string]int // in Relations, by lower-case name
+	derived   derivations
 }
 
 // Find returns the relation with a name, ignoring case, or nil.
-func (c *Catalog) Find(name string) *Relation { return c.byName[strings.ToLower(name)] }
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
+func (c *Catalog) Find(name string) *Relation {
+	if at, ok := c.positions[strings.ToLower(name)]; ok {
+		return c.Relations[at]
+	}
+	return nil
+}
 
 // Add appends a relation. The relations that it reads must have been added before.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
 func (c *Catalog) Add(r *Relation) {
-	if c.byName == nil {
-		c.byName = map[string]*Relation{}
+	if c.positions == nil {
+		c.positions = map[string]int{}
 	}
+	c.positions[strings.ToLower(r.Name)] = len(c.Relations)
 	c.Relations = append(c.Relations, r)
-	c.byName[strings.ToLower(r.Name)] = r
-}
-
-// Readers returns the names of the streaming tables that read a relation, directly or through other tables.
-func (c *Catalog) Readers(name string) (out []string) {
-	for _, lowerName := range c.readers(strings.ToLower(name), nil) {
-		out = append(out, c.Find(lowerName).Name)
-	}
-	return out
-}
-
-// readers is Readers with lower-case names. It leaves out the tables that skip selects, and those that are reached only
-// through such tables. skip may be nil.
-func (c *Catalog) readers(lowerName string, skip func(lowerName string) bool) (found []string) {
-	read := []string{lowerName}
-	for _, r := range c.Relations { // One pass is enough, because a table comes after its inputs.
-		if name := strings.ToLower(r.Name); overlap(r.Reads, read) && (skip == nil || !skip(name)) {
-			read, found = append(read, name), append(found, name)
-		}
-	}
-	return found
 }
 
 func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(x string) bool { return slices.Contains(b, x) })
-}
-
-// Newest is the latest event time in the streams that a query reads, also through other tables; 0 when there is none.
-func (c *Catalog) Newest(reads []string) (at int64) {
-	for _, name := range reads {
-		if r := c.Find(name); r != nil {
-			at = max(at, r.Newest, c.Newest(r.Reads))
-		}
-	}
-	return at
 }
 
 // Relation implements analyze.Catalog, as CREATE STREAMING TABLE sees it.

@@ -60,18 +60,21 @@ func (c *Catalog) Classify(r *Relation) (class Class) {
 	class.Time = c.EventTime(r)
 	class.Spacing = spacing(r.Query.Root)
 
-	for _, x := range append(c.Dependencies(r.Reads), r) {
-		if x.Kind != KindStreaming {
-			continue
+	class.Windowed = c.anyTable(r, "windowed", func(x *Relation) bool { return spacing(x.Query.Root) > 0 })
+	class.ShowsOpen = c.anyTable(r, "shows open", func(x *Relation) bool {
+		return spacing(x.Query.Root) > 0 && x.Query.Mode != plan.Append
+	})
+	if c.isGrouped(r) {
+		class.Rows = OfPeriod
+	}
+
+	// A table that is read by several paths counts once, so this sum does not follow from those of the inputs.
+	if c.anyTable(r, "looks ahead", func(x *Relation) bool { return lookAheadWait(x) > 0 }) {
+		for _, x := range append(c.Dependencies(r.Reads), r) {
+			if x.Kind == KindStreaming {
+				class.Ahead += lookAheadWait(x)
+			}
 		}
-		if spacing(x.Query.Root) > 0 {
-			class.Windowed = true
-			class.ShowsOpen = class.ShowsOpen || x.Query.Mode != plan.Append
-		}
-		if len(plan.Aggregates(x.Query.Root)) > 0 {
-			class.Rows = OfPeriod
-		}
-		class.Ahead += lookAheadWait(x)
 	}
 
 	// rows describes how the table's columns follow event time; see coverage.Rows.

@@ -8,6 +8,7 @@ import (
 
 	"signalbox/engine/sql"
 	"signalbox/internal/civil"
+	"signalbox/internal/lists"
 )
 
 // Dating says what the timestamps of a table's rows mean. It serves to order the commands that tables send: the
@@ -57,12 +58,7 @@ func (c *Catalog) Dating(r *Relation) (d Dating) {
 		}
 	}
 
-	var streams []string
-	for _, x := range c.Dependencies(r.Reads) {
-		if x.Kind == KindStream {
-			streams = append(streams, x.Name)
-		}
-	}
+	streams := lists.Map(c.StreamsOf(r), func(name string) string { return c.Find(name).Name })
 	slices.Sort(streams)
 	d.Streams = strings.Join(streams, ", ")
 

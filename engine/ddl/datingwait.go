@@ -19,9 +19,12 @@ const waitOfTable = "table "
 // waitOf returns Dating.Wait for a table whose time is the column with that ordinal.
 func (c *Catalog) waitOf(r *Relation, timeColumn int) string {
 	var waits []string
-	for _, input := range c.Dependencies(r.Reads) {
-		if input.Kind == KindStreaming && plan.Any(input.Query.Root, canHoldBack) {
-			waits = append(waits, waitOfTable+input.Name)
+	holdsBack := func(x *Relation) bool { return plan.Any(x.Query.Root, canHoldBack) }
+	if c.anyTable(r, "holds back", holdsBack) {
+		for _, input := range c.Dependencies(r.Reads) {
+			if input.Kind == KindStreaming && holdsBack(input) {
+				waits = append(waits, waitOfTable+input.Name)
+			}
 		}
 	}
 	slices.Sort(waits)

@@ -56,6 +56,10 @@ type Change struct {
 	Polled []PolledTable
 	// FindsPolls plans as if all such tables were polled, so that Plan.Polled lists them. That plan must not be committed.
 	FindsPolls bool
+
+	// Budget is set while a change is only proposed. It limits the planning, so that every node can afford it. A change in
+	// the log has none, because an earlier release may have accepted more.
+	Budget *analyze.Budget
 }
 
 // ErrOutdated is the error of State.Plan if the version of the declarations is no longer Change.Base.
@@ -136,7 +140,7 @@ func setName(set string) string {
 
 // Plan is a validated change, with its effects.
 type Plan struct {
-	// Steps are in dependency order, with drops last.
+	// Steps are in dependency order, with drops last. Steps may be appended, but not removed or reordered.
 	Steps []Step
 	// Others names what the same set declared before, and the change neither declares nor drops. It continues to run.
 	Others []string
@@ -154,22 +158,44 @@ type Plan struct {
 	Continues []Continued
 	// Polled names the static tables that are empty until they get the rows of a poll, see Change.Polled.
 	Polled []string
+
+	stepsByName map[string][]int // positions in Steps, by lower-case name; see StepsOf
+	indexed     int              // how many steps stepsByName covers
+}
+
+// StepsOf returns the steps of a declaration, ignoring the case of its name. They are valid until a step is added.
+func (p *Plan) StepsOf(kind Kind, name string) (steps []*Step) {
+	if p.stepsByName == nil {
+		p.stepsByName = map[string][]int{}
+	}
+	for ; p.indexed < len(p.Steps); p.indexed++ {
+		key := strings.ToLower(p.Steps[p.indexed].Name)
+		p.stepsByName[key] = append(p.stepsByName[key], p.indexed)
+	}
+
+	for _, i := range p.stepsByName[strings.ToLower(name)] {
+		if p.Steps[i].Kind == kind {
+			steps = append(steps, &p.Steps[i])
+		}
+	}
+	return steps
 }
 
 // Step finds the step of a declaration, or adds it.
 func (p *Plan) Step(kind Kind, name string) *Step {
-	i := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Kind == kind && s.Name == name && s.Effect != IsDropped })
-	if i < 0 {
-		i = len(p.Steps)
-		p.Steps = append(p.Steps, Step{Kind: kind, Name: name, Effect: Unchanged})
+	for _, s := range p.StepsOf(kind, name) {
+		if s.Name == name && s.Effect != IsDropped {
+			return s
+		}
 	}
-	return &p.Steps[i]
+	p.Steps = append(p.Steps, Step{Kind: kind, Name: name, Effect: Unchanged})
+	return &p.Steps[len(p.Steps)-1]
 }
 
 // Warn adds a warning to the step of a declaration, unless text is empty.
 func (p *Plan) Warn(kind Kind, name, text string) {
-	for i := range p.Steps {
-		if s := &p.Steps[i]; text != "" && s.Kind == kind && strings.EqualFold(s.Name, name) && s.Effect != IsDropped {
+	for _, s := range p.StepsOf(kind, name) {
+		if text != "" && s.Effect != IsDropped {
 			s.warn(text)
 		}
 	}
@@ -204,15 +230,12 @@ func (p *Plan) Begins() (names []string) {
 
 // Readers returns the streaming tables that read any of the named relations after the change, directly or indirectly.
 // It leaves out the named tables themselves.
-func (p *Plan) Readers(names []string) (out []string) {
+func (p *Plan) Readers(names []string) []string {
+	named := map[string]bool{}
 	for _, name := range names {
-		for _, r := range p.Next.Readers(name) {
-			if !slices.Contains(names, r) && !slices.Contains(out, r) {
-				out = append(out, r)
-			}
-		}
+		named[name] = true
 	}
-	return out
+	return slices.DeleteFunc(p.Next.Readers(names...), func(r string) bool { return named[r] })
 }
 
 // Touched returns the streaming tables and alert rules whose results the plan may affect: those that it changes, and
@@ -235,11 +258,7 @@ func (p *Plan) Touched() (before, after []string) {
 // touched returns the names of the streaming tables and rules that are among the given ones, or read one of the
 // relations.
 func (c *Catalog) touched(relations, rules []string) (names []string) {
-	reads := slices.Clone(relations)
-	for _, name := range relations {
-		reads = append(reads, c.readers(name, nil)...)
-	}
-
+	reads := slices.Concat(relations, c.readers(relations, nil))
 	slices.Sort(reads)
 	reads = slices.Compact(reads)
 

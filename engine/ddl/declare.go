@@ -18,13 +18,28 @@ import (
 // declaredSchema returns the schema for the column list of a CREATE statement.
 func declaredSchema(name string, cols []sql.ColumnDef) (*column.Schema, error) {
 	s := &column.Schema{Name: name, Time: -1}
+	seen := map[string]bool{}
 	for _, c := range cols {
-		if Ordinal(s, c.Name) >= 0 {
+		if seen[sql.FoldName(c.Name)] {
 			return nil, Errorf(c.Pos, "COLUMN_ALREADY_EXISTS", "the column %s is declared twice", c.Name)
 		}
+		seen[sql.FoldName(c.Name)] = true
 		s.Fields = append(s.Fields, column.Field{Name: c.Name, Type: c.Type.Type})
 	}
 	return s, nil
+}
+
+// repeatedColumn returns the ordinal of the first column that Ordinal does not find by its name, or -1.
+func repeatedColumn(s *column.Schema) int {
+	seen := map[string]bool{}
+	for i, f := range s.Fields {
+		key := sql.FoldName(f.Name)
+		if seen[key] && Ordinal(s, f.Name) != i {
+			return i
+		}
+		seen[key] = true
+	}
+	return -1
 }
 
 // declare analyses a CREATE statement over the known relations. For a streaming table, was supplies the settings to
@@ -156,6 +171,7 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 		Observed: s.NullTimes,
 		Text:     st.QueryText,
 		Revises:  revises,
+		Budget:   s.budget,
 	})
 	switch {
 	case len(errs) > 0:
@@ -165,11 +181,9 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 	}
 
 	root := q.Root.Schema()
-	for i, f := range root.Fields {
-		if j := Ordinal(root, f.Name); j != i {
-			return nil, []error{Errorf(st.Query.Pos, "COLUMN_ALREADY_EXISTS",
-				"the result has two columns %s; name one of them with AS", f.Name)}
-		}
+	if i := repeatedColumn(root); i >= 0 {
+		return nil, []error{Errorf(st.Query.Pos, "COLUMN_ALREADY_EXISTS",
+			"the result has two columns %s; name one of them with AS", root.Fields[i].Name)}
 	}
 
 	opts.AllowedLateness = s.lateness(st, q, opts, was)

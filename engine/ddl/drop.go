@@ -139,7 +139,7 @@ func (p *planner) dropReaders(d *drop) {
 // those that the change itself drops or declares.
 func (p *planner) readersOf(lowerName string) (found []string) {
 	known := func(id string) bool { return p.dropped[id] || p.declares(id) }
-	found = p.readers(lowerName, known)
+	found = p.readers([]string{lowerName}, known)
 	read := append([]string{lowerName}, found...)
 	for _, r := range p.Rules {
 		if id := "alert " + r.ID(); overlap(r.Reads, read) && !known(id) {
@@ -153,15 +153,14 @@ func (p *planner) readersOf(lowerName string) (found []string) {
 // not two.
 func (p *planner) addDropped() {
 	for _, g := range p.dropSteps {
-		i := slices.IndexFunc(p.plan.Steps, func(s Step) bool {
-			return s.Kind == g.Kind && strings.EqualFold(s.Name, g.Name) && s.Effect == IsNew
-		})
+		steps := p.plan.StepsOf(g.Kind, g.Name)
+		i := slices.IndexFunc(steps, func(s *Step) bool { return s.Effect == IsNew })
 		if i < 0 || g.Effect != IsDropped {
 			p.plan.Steps = append(p.plan.Steps, g)
 			continue
 		}
 
-		s := &p.plan.Steps[i]
+		s := steps[i]
 		s.Effect, s.Reason = StartsEmpty, strings.TrimSuffix("dropped and declared again; "+s.Reason, "; ")
 	}
 }
@@ -170,8 +169,8 @@ func (p *planner) addDropped() {
 // state.
 func (p *planner) warnReaders() {
 	begins := func(name string) bool {
-		return slices.ContainsFunc(p.plan.Steps, func(s Step) bool {
-			return s.Kind == KindStreaming && (s.Effect == StartsEmpty || s.Effect == IsNew) && strings.EqualFold(s.Name, name)
+		return slices.ContainsFunc(p.plan.StepsOf(KindStreaming, name), func(s *Step) bool {
+			return s.Effect == StartsEmpty || s.Effect == IsNew
 		})
 	}
 
@@ -180,7 +179,7 @@ func (p *planner) warnReaders() {
 		if s.Kind != KindStreaming || s.Effect != StartsEmpty || p.next.Find(s.Name).startNote() == "" {
 			continue
 		}
-		if readers := p.next.readers(strings.ToLower(s.Name), begins); len(readers) > 0 {
+		if readers := p.next.readers([]string{strings.ToLower(s.Name)}, begins); len(readers) > 0 {
 			s.warn("what reads it keeps its state and lacks the windows that are left out: " + wording.Few(readers, 5))
 		}
 	}

@@ -111,6 +111,14 @@ func (c *Catalog) timeCoverage(r *Relation, approximate bool) coverage.Rows {
 // coverageFrom describes how the rows of a relation follow event time, if its streams are complete from start on. It
 // follows the inputs through other streaming tables.
 func (c *Catalog) coverageFrom(start int64, r *Relation, approximate bool) coverage.Rows {
+	type question struct {
+		start       int64
+		approximate bool
+	}
+	return Derived(c, r, question{start, approximate}, func() coverage.Rows { return c.deriveCoverage(start, r, approximate) })
+}
+
+func (c *Catalog) deriveCoverage(start int64, r *Relation, approximate bool) coverage.Rows {
 	if r.Kind != KindStreaming {
 		rows := coverage.Source(r.Schema, start)
 		rows.Approximate = approximate

@@ -20,6 +20,10 @@ type ExpiringKey struct {
 
 // ExpiringKey analyses a streaming table whose inputs are in the catalog.
 func (c *Catalog) ExpiringKey(r *Relation) (key ExpiringKey) {
+	if !c.anyTable(r, "expires", func(x *Relation) bool { return x.Options.StateTTL != 0 }) {
+		return key
+	}
+
 	for _, owner := range c.Dependencies([]string{r.Name}) {
 		if owner.Query == nil || owner.Options.StateTTL == 0 {
 			continue

@@ -136,7 +136,7 @@ func (p *planner) declareFunction(file File, st *sql.CreateFunction) {
 // newExpander returns an expander that uses the functions as they are after the change.
 func (p *planner) newExpander() *inline.Expander {
 	running := p.finder()
-	x := &inline.Expander{Tables: p, Level: p.Level}
+	x := &inline.Expander{Tables: p, Level: p.Level, Budget: p.budget}
 	if !p.borrowsFunctions {
 		x.Broken = errBroken
 	}
@@ -159,7 +159,7 @@ func (p *planner) newExpander() *inline.Expander {
 func (p *planner) checkFunctions() {
 	for _, d := range p.next.Documents {
 		declared := p.functions[d.Name]
-		if !isFunction(d) || (declared == nil && p.borrowsFunctions) {
+		if !isFunction(d) || (declared == nil && p.borrowsFunctions) || !p.budget.Spend(1) {
 			continue
 		}
 

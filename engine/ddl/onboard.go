@@ -11,19 +11,6 @@ import (
 	"signalbox/internal/lists"
 )
 
-// Dependencies returns the relations with these names and all that they read, in the order of the catalog.
-func (c *Catalog) Dependencies(names []string) (out []*Relation) {
-	names = slices.Clone(names)
-	for _, r := range slices.Backward(c.Relations) {
-		if containsFold(names, r.Name) {
-			out = append(out, r)
-			names = append(names, r.Reads...)
-		}
-	}
-	slices.Reverse(out)
-	return out
-}
-
 // checkOnBoard refuses an on-board rule, which runs on each agent, if it needs the readings of other agents. It also
 // applies if only a table that the rule reads has changed.
 func (p *planner) checkOnBoard(r *Rule) {

@@ -17,7 +17,8 @@ func (c *Catalog) Upstream(name string) stream.Upstream {
 	case r == nil:
 		return stream.Upstream{}
 	case r.Kind == KindStreaming:
-		return stream.Upstream{Plan: r.Query.Root, Bounded: r.bounded}
+		below := Derived(c, r, "below", func() stream.Below { return stream.BelowOf(r.Query.Root, c.Upstream) })
+		return stream.Upstream{Plan: r.Query.Root, Bounded: r.bounded, Below: below}
 	default:
 		return stream.Upstream{Key: lists.Map(r.Entity, func(key string) int { return Ordinal(r.Schema, key) })}
 	}

@@ -87,9 +87,7 @@ func (c *Catalog) OwnedRows(r *Relation) (o OwnedRows) {
 }
 
 func (c *Catalog) isGrouped(r *Relation) bool {
-	return slices.ContainsFunc(append(c.Dependencies(r.Reads), r), func(x *Relation) bool {
-		return x.Kind == KindStreaming && len(plan.Aggregates(x.Query.Root)) > 0
-	})
+	return c.anyTable(r, "grouped", func(x *Relation) bool { return len(plan.Aggregates(x.Query.Root)) > 0 })
 }
 
 // FirstPeriod finds the first period of a table that starts at or after an event time (µs).
@@ -117,7 +115,7 @@ func (c *Catalog) clocks(n plan.Node) coverage.Rows {
 		case input == nil || !plan.IsStreaming(s):
 			return coverage.Source(s.Out, coverage.Complete)
 		case input.Kind == KindStreaming:
-			return c.clocks(input.Query.Root)
+			return Derived(c, input, "clocks", func() coverage.Rows { return c.clocks(input.Query.Root) })
 		}
 		rows := coverage.Source(input.Schema, probeTime)
 		rows.Spans = true

@@ -38,7 +38,7 @@ func (s *State) parkedWhen(o sql.Option, r *Relation) (Condition, error) {
 
 	var known Catalog
 	known.Add(r)
-	q, err := analyze.Query(st, &known, analyze.Options{Live: true, Level: s.Level})
+	q, err := analyze.Query(st, &known, analyze.Options{Live: true, Level: s.Level, Budget: s.budget})
 	if err != nil {
 		return invalid(withoutPosition(err))
 	}

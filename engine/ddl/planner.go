@@ -33,6 +33,8 @@ type State struct {
 
 	// borrowsFunctions says that the functions are those of another catalog, so only those that are called must be valid.
 	borrowsFunctions bool
+	// budget is Change.Budget while a change is planned.
+	budget *analyze.Budget
 }
 
 func (s *State) features() feature.Set { return feature.Live(s.Level) }
@@ -91,9 +93,11 @@ func (s *State) Plan(c Change) (*Plan, error) {
 		return nil, ErrOutdated
 	}
 
+	limited := *s
+	limited.budget = c.Budget
 	next := &Catalog{}
 	p := &planner{
-		State:   s,
+		State:   &limited,
 		change:  c,
 		next:    next,
 		byName:  map[string]*declaration{},
@@ -118,6 +122,9 @@ func (s *State) Plan(c Change) (*Plan, error) {
 	p.planDocuments()
 	p.checkFunctions()
 
+	if err := c.Budget.Err(); err != nil {
+		return nil, err // the mistakes may be its consequences
+	}
 	if len(p.mistakes) > 0 {
 		lists.SortStable(p.mistakes, byPlace)
 		return nil, errors.Join(p.mistakes...)
@@ -237,7 +244,7 @@ func (p *planner) relation(lowerName string) *Relation {
 	if p.dropped[lowerName] {
 		old = nil
 	}
-	if p.broken[lowerName] || (old == nil && d == nil) {
+	if p.broken[lowerName] || (old == nil && d == nil) || !p.budget.Spend(1) {
 		return nil
 	}
 
@@ -245,6 +252,12 @@ func (p *planner) relation(lowerName string) *Relation {
 	r := p.buildRelation(old, d)
 	p.building = p.building[:len(p.building)-1]
 
+	if r != nil && r == old {
+		if err := p.checkDepth(r); err != nil { // the tables that it reads may have grown
+			p.reportBreakage(r.Name, r.Set, err)
+			r = nil
+		}
+	}
 	if r == nil {
 		p.broken[lowerName] = true
 		return nil
@@ -430,6 +443,10 @@ func (p *planner) Relation(name string) (analyze.Relation, bool) {
 			name, strings.Join(append(slices.Clone(p.building[i:]), lowerName), " reads "))}, true
 	}
 
+	if p.budget != nil && len(p.building) > MaxTableLayers && p.Find(name) == nil { // it bounds the recursion
+		return analyze.Relation{Refuse: errTooManyLayers(p.building[0])}, true
+	}
+
 	r := p.relation(lowerName)
 	switch {
 	case r != nil:
@@ -444,9 +461,13 @@ func (p *planner) Relation(name string) (analyze.Relation, bool) {
 
 // Names implements analyze.Catalog.
 func (p *planner) Names() []string {
+	if len(p.mistakes) >= sql.MaxErrors {
+		return nil // each suggestion compares all names
+	}
+
 	out := p.next.Names()
 	for _, d := range p.declared {
-		if !slices.Contains(out, d.name) {
+		if r := p.next.Find(d.name); r == nil || r.Name != d.name {
 			out = append(out, d.name)
 		}
 	}
@@ -523,6 +544,10 @@ func (p *planner) buildStreamingTable(old *Relation, st sql.Statement) (*Relatio
 	}
 	if len(errs) > 0 {
 		return nil, errs
+	}
+
+	if err := p.checkDepth(r); err != nil {
+		return nil, []error{withPosition(err, st.Position())}
 	}
 
 	s := Step{Kind: KindStreaming, Name: r.Name, Effect: IsNew}
@@ -641,8 +666,14 @@ func (p *planner) checkLevel(kind Kind) {
 // planDocuments plans the documents of the next catalog. They are sorted, so that their order in the change does not
 // matter.
 func (p *planner) planDocuments() {
+	declared := map[string]bool{}
+	for _, d := range p.change.Documents {
+		declared[d.id()] = true
+	}
+	running := map[string]Document{}
 	for _, old := range p.Documents {
-		if !p.dropped[old.id()] && !slices.ContainsFunc(p.change.Documents, old.same) {
+		running[old.id()] = old
+		if !p.dropped[old.id()] && !declared[old.id()] {
 			p.next.Documents = append(p.next.Documents, old)
 		}
 	}
@@ -656,8 +687,7 @@ func (p *planner) planDocuments() {
 		p.checkLevel(d.Kind)
 		d.Set = p.change.Set
 		s := Step{Kind: d.Kind, Name: d.Name, Effect: IsNew}
-		if i := slices.IndexFunc(p.Documents, d.same); i >= 0 {
-			old := p.Documents[i]
+		if old, ok := running[d.id()]; ok {
 			s.Effect = Changed
 			if old.Text == d.Text {
 				s.Effect = Unchanged

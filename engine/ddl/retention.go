@@ -68,6 +68,10 @@ func (r *Relation) retentionChange() string {
 // HasLongPeriods reports whether each row of a table stands for a day or longer, so that the default retention does not
 // apply. Such rows are few, and bills and reports need them for years. The table's inputs must be in the catalog.
 func (c *Catalog) HasLongPeriods(r *Relation) bool {
+	return Derived(c, r, "long periods", func() bool { return c.deriveLongPeriods(r) })
+}
+
+func (c *Catalog) deriveLongPeriods(r *Relation) bool {
 	if r.Kind != KindStreaming || c.rowSpacing(r) < oneDay {
 		return false
 	}

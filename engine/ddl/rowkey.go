@@ -103,7 +103,7 @@ func (c *Catalog) keyRoles(n plan.Node) (roles []keyRole, parts int) {
 		return lists.Map(n.Exprs, func(e expr.Expr) keyRole { return roleOf(e, input) }), parts
 	case *plan.Scan:
 		if table := c.Find(n.Table); table != nil && table.Kind == KindStreaming {
-			input, parts = c.keyRoles(table.Query.Root)
+			input, parts = c.tableRoles(table)
 		}
 	case *plan.Filter, *plan.Sort, *plan.Limit, *plan.Watermark, *plan.Dedup, *plan.TimeAssign, *plan.Analytic,
 		*plan.Join, *plan.Recompute:
@@ -112,6 +112,19 @@ func (c *Catalog) keyRoles(n plan.Node) (roles []keyRole, parts int) {
 
 	copy(roles, input)
 	return roles, parts
+}
+
+// tableRoles is keyRoles for the result of a streaming table.
+func (c *Catalog) tableRoles(r *Relation) (roles []keyRole, parts int) {
+	type answer struct {
+		roles []keyRole
+		parts int
+	}
+	a := Derived(c, r, "key roles", func() (a answer) {
+		a.roles, a.parts = c.keyRoles(r.Query.Root)
+		return a
+	})
+	return a.roles, a.parts
 }
 
 // topRoles marks in roles the key of a top-N: the partition, and the row number unless N is 1. It returns the number of

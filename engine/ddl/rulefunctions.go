@@ -126,7 +126,7 @@ func (p *planner) typeOver(e sql.Expr, from string) (column.Type, error) {
 
 	s := &sql.Select{Items: []sql.SelectItem{{Expr: e, Alias: "result"}}, From: rows}
 	q, err := analyze.Query(&sql.Query{Body: s}, p.withOptionalColumns(p),
-		analyze.Options{Streaming: true, Live: true, Level: p.Level})
+		analyze.Options{Streaming: true, Live: true, Level: p.Level, Budget: p.budget})
 	if err != nil {
 		return column.Type{}, err
 	}

@@ -62,6 +62,9 @@ func (p *planner) planRules() {
 	slices.SortFunc(all, func(a, b *Rule) int { return strings.Compare(a.Group+"\x00"+a.Name, b.Group+"\x00"+b.Name) })
 
 	for _, r := range all {
+		if !p.budget.Spend(1) {
+			return
+		}
 		expanded, err := p.expandRule(r)
 		if err != nil {
 			p.refuseRule(r, err)
@@ -180,7 +183,7 @@ func (s *State) planRule(r *Rule, def alert.Rule, known *recordingCatalog, runni
 		return withoutPosition(err)
 	}
 
-	options := analyze.Options{Streaming: true, Mode: plan.Append, Live: true, Level: s.Level, Text: text}
+	options := analyze.Options{Streaming: true, Mode: plan.Append, Live: true, Level: s.Level, Text: text, Budget: s.budget}
 	q, err := analyze.Query(st, s.withOptionalColumns(known), options)
 	if err != nil && running {
 		// A correction may refuse what an earlier release has accepted. The rule must go on alerting.

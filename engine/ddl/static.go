@@ -22,6 +22,9 @@ const (
 // CurrentRows captures the rows of a static table. The returned function may be called at any later time. For a
 // reference table, it takes time in proportion to the number of rows.
 func (r *Relation) CurrentRows() func() *column.Batch {
+	if r.captured != nil {
+		return r.captured.Batch
+	}
 	if r.Keyed != nil {
 		return r.Keyed.Capture().Batch
 	}
@@ -31,6 +34,9 @@ func (r *Relation) CurrentRows() func() *column.Batch {
 
 // RowCount is the number of rows of a static table.
 func (r *Relation) RowCount() int {
+	if r.captured != nil {
+		return r.captured.Len
+	}
 	if r.Keyed != nil {
 		return r.Keyed.Len()
 	}

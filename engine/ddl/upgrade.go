@@ -175,7 +175,7 @@ func (c *Catalog) emitsStableTimes(r *Relation) bool {
 	case r.Kind == KindStream || r.Changelog == plan.AppendOnly:
 		return true
 	case len(plan.Aggregates(r.Query.Root)) == 0:
-		return c.hasStableTimes(r.Query.Root)
+		return Derived(c, r, "stable times", func() bool { return c.hasStableTimes(r.Query.Root) })
 	}
 	return slices.Contains(r.Key, r.Schema.Fields[r.Schema.Time].Name)
 }

@@ -78,22 +78,16 @@ func isNull(e expr.Expr) bool {
 // operands yields the values that an expression is a function of: columns, window edges, and choices such as coalesce
 // and CASE. It does not look inside these.
 func operands(e expr.Expr) iter.Seq[expr.Expr] {
-	return func(yield func(expr.Expr) bool) {
-		_, plain := expr.ColumnOrdinal(e)
-		_, edge := windowEdge(e)
-		if choice := expr.Alternatives(e) != nil && !IsConstant(e); plain || edge || choice {
-			yield(e)
-			return
-		}
+	return func(yield func(expr.Expr) bool) { yieldOperands(e, yield) }
+}
 
-		for _, child := range e.Children() {
-			for operand := range operands(child) {
-				if !yield(operand) {
-					return
-				}
-			}
-		}
+func yieldOperands(e expr.Expr, yield func(expr.Expr) bool) (more bool) {
+	_, plain := expr.ColumnOrdinal(e)
+	_, edge := windowEdge(e)
+	if choice := expr.Alternatives(e) != nil && !IsConstant(e); plain || edge || choice {
+		return yield(e)
 	}
+	return !slices.ContainsFunc(e.Children(), func(child expr.Expr) bool { return !yieldOperands(child, yield) })
 }
 
 // onlyOperand returns the operand of an expression that has exactly one, however often it occurs. Otherwise it returns

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -131,11 +132,20 @@ func outputTexts(n Node, in, computed []string) []string {
 	}
 
 	// Append apostrophes to a text until it is unique.
+	taken := map[string]bool{}
+	for _, text := range out {
+		taken[text] = true
+	}
+	latest := map[string]string{} // what each text has become last
 	for _, c := range computed {
-		for c = abbreviate(c); slices.Contains(out, c); {
-			c += "'"
+		c = abbreviate(c)
+		unique := cmp.Or(latest[c], c)
+		for taken[unique] {
+			unique += "'"
 		}
-		out = append(out, c)
+		taken[unique] = true
+		latest[c] = unique
+		out = append(out, unique)
 	}
 
 	for _, f := range fields[len(out):] {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"signalbox/engine/alert"
+	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
@@ -159,9 +160,13 @@ func (r *Runner) overDelay(into Relation) (longest int64) {
 		}
 	}
 
+	catalog := r.host.Catalog()
 	below := int64(0)
 	for _, name := range into.Pipeline().Sources() {
-		below = max(below, r.overDelay(r.host.Catalog().Running(name)))
+		if input := catalog.Running(name); input != nil {
+			delay := ddl.Derived(catalog.Declared(), input.Declared(), "delay in OVER", func() int64 { return r.overDelay(input) })
+			below = max(below, delay)
+		}
 	}
 	return longest + below
 }

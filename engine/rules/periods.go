@@ -20,7 +20,7 @@ func periodOf(catalog *ddl.Catalog, rule *ddl.Rule) func(t int64) int64 {
 	var scan func(s *plan.Scan) coverage.Rows
 	scan = func(s *plan.Scan) coverage.Rows {
 		if r := catalog.Find(s.Table); r != nil && r.Kind == ddl.KindStreaming {
-			return coverage.Of(r.Query.Root, 0, scan)
+			return ddl.Derived(catalog, r, "periods of rules", func() coverage.Rows { return coverage.Of(r.Query.Root, 0, scan) })
 		}
 		rows := coverage.Source(s.Out, coverage.Complete)
 		rows.Approximate = true

@@ -1,6 +1,9 @@
 package sql
 
-import "strings"
+import (
+	"strings"
+	"unicode"
+)
 
 func (p *parser) statement() Statement {
 	start := p.i
@@ -142,14 +145,14 @@ func (p *parser) drop(start int, pos Pos) Statement {
 // columns parses (name TYPE [COMMENT '…'], …). It refuses NOT NULL.
 func (p *parser) columns() []ColumnDef {
 	var out []ColumnDef
+	seen := map[string]bool{}
 	p.expectOp("(")
 	p.commaList(func() {
 		c := ColumnDef{Pos: p.peek().pos, Name: p.name("the name of a column")}
-		for _, o := range out {
-			if strings.EqualFold(o.Name, c.Name) {
-				p.failAt(c.Pos, "COLUMN_ALREADY_EXISTS", "42711", "the column "+clip(c.Name)+" is declared twice", "")
-			}
+		if seen[FoldName(c.Name)] {
+			p.failAt(c.Pos, "COLUMN_ALREADY_EXISTS", "42711", "the column "+clip(c.Name)+" is declared twice", "")
 		}
+		seen[FoldName(c.Name)] = true
 		c.Type = p.typeName()
 		if p.peek().is("NOT") {
 			p.unsupported(p.peek().pos, "NOT NULL",
@@ -223,4 +226,17 @@ func (p *parser) optionValue() string {
 	}
 	p.unexpected("the value of the option as a string")
 	return ""
+}
+
+// FoldName returns a key that two names share exactly if strings.EqualFold holds for them.
+//
+//go:noinline // a copy at each of the many calls would enlarge the agent
+func FoldName(name string) string {
+	return strings.Map(func(r rune) rune {
+		least := r
+		for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
+			least = min(least, other)
+		}
+		return least
+	}, name)
 }

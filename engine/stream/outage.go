@@ -3,9 +3,11 @@ package stream
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"signalbox/engine/plan"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // This file decides how a pipeline copes with network outages of agents. Bind connects it to the agents, and works out
@@ -54,8 +56,9 @@ func (p *Pipeline) Bind(find func(name string) Upstream) {
 	}
 
 	for _, sc := range p.scans {
-		sc.streams = appendStreams(nil, sc.node, find)
-		sc.windowed = readsWindows(sc.node, find)
+		below := BelowOf(sc.node, find)
+		sc.streams = lists.Map(below.Streams, func(name string) *Agents { return find(name).Agents })
+		sc.windowed = below.Windowed
 	}
 
 	p.overrun = never
@@ -85,32 +88,37 @@ func (p *Pipeline) lateTolerance() int64 {
 	return never
 }
 
-// appendStreams appends the Agents of each stream that n reads, directly or through other tables, without duplicates.
-func appendStreams(list []*Agents, n plan.Node, find func(string) Upstream) []*Agents {
-	for s := range plan.Scans(n) {
-		switch up := find(s.Table); {
-		case !s.Stream:
-		case up.Plan != nil:
-			list = appendStreams(list, up.Plan, find)
-		case !slices.Contains(list, up.Agents):
-			list = append(list, up.Agents)
-		}
-	}
-	return list
+// Below sums up a plan and the tables that it reads as streams, however far below.
+type Below struct {
+	Streams  []string // the streams at the bottom, in lower case and without duplicates
+	Windowed bool     // rows pass through time windows other than sessions
 }
 
-// readsWindows reports whether the rows of a scan come from time windows other than sessions, however far below.
-func readsWindows(s *plan.Scan, find func(string) Upstream) bool {
-	below := find(s.Table).Plan
-	return s.Stream && below != nil && plan.Any(below, func(n plan.Node) bool {
-		switch n := n.(type) {
-		case *plan.Aggregate:
-			return n.EventKey >= 0 && n.Kind != plan.SessionWindow
-		case *plan.Scan:
-			return readsWindows(n, find)
+// BelowOf derives the Below of a plan from those of the tables that it reads.
+func BelowOf(root plan.Node, find func(string) Upstream) (b Below) {
+	seen := map[string]bool{}
+	for n := range plan.All(root) {
+		if a, ok := n.(*plan.Aggregate); ok && a.EventKey >= 0 && a.Kind != plan.SessionWindow {
+			b.Windowed = true
 		}
-		return false
-	})
+		s, ok := n.(*plan.Scan)
+		if !ok || !s.Stream {
+			continue
+		}
+
+		up := find(s.Table)
+		if up.Plan == nil {
+			up.Below.Streams = []string{strings.ToLower(s.Table)}
+		}
+		b.Windowed = b.Windowed || up.Below.Windowed
+		for _, name := range up.Below.Streams {
+			if !seen[name] {
+				seen[name] = true
+				b.Streams = append(b.Streams, name)
+			}
+		}
+	}
+	return b
 }
 
 // certify advances the certified time of a source towards low. It stays behind low in two cases:

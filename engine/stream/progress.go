@@ -78,7 +78,7 @@ func (g *progress) bind(find func(string) Upstream) {
 	g.device = nil
 	g.scope = acrossDevices
 
-	t := tracer{find: find}
+	t := tracer{find: find, tables: map[tableEntry]tableTrace{}}
 	for _, in := range g.inputs {
 		start := path{columns: lists.Map(in.keys, plainColumn), time: watermarkTime}
 		if g.m == nil {
@@ -153,15 +153,16 @@ func (g *progress) observe() {
 				g.cols = append(g.cols, b.Rows.Cols[f.columns[k]])
 			}
 			if b.Origin.Agent != "" && !slices.Contains(g.cols, nil) {
-				g.learn(b, now)
+				g.learn(b, f.paths, now)
 			}
 		}
 	}
 	g.sweep(now)
 }
 
-// learn records the senders of one batch, whose device columns are in g.cols. now is the watermark of the fleet.
-func (g *progress) learn(b *Batch, now int64) {
+// learn records the senders of one batch, whose device columns are in g.cols, and which arrives by so many paths.
+// now is the watermark of the fleet.
+func (g *progress) learn(b *Batch, paths uint64, now int64) {
 	s := &g.senders
 	// If the device is a single string column of one agent, its dictionary code finds repeats without hashing.
 	singleCoded := len(g.cols) == 1 && g.cols[0].Dict != nil
@@ -176,7 +177,7 @@ func (g *progress) learn(b *Batch, now int64) {
 		d := s.find(g.cols, row)
 		if d < 0 && len(s.index) >= g.p.maxKeys() {
 			if !g.sendersOnly {
-				g.p.count.HeldEvict++
+				g.p.count.HeldEvict += paths
 			}
 			continue
 		}

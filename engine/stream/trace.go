@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"fmt"
 	"slices"
 
 	"signalbox/engine/column"
@@ -17,6 +18,7 @@ type Upstream struct {
 	// These are set for a streaming table. Plan is nil for a stream.
 	Plan    plan.Node
 	Bounded []bool // see Pipeline.Bounded
+	Below   Below
 
 	// These are set for a stream.
 	Key     []int // the columns that identify a device
@@ -24,7 +26,7 @@ type Upstream struct {
 	Batches func(yield func(*Batch) bool) // yields the batches of the current entry
 }
 
-// feed is one path from a stream to an operator.
+// feed is a path from a stream to an operator, or several that look the same to the operator.
 type feed struct {
 	Upstream
 	stream *plan.Scan // the scan of the stream, which may belong to another table
@@ -34,6 +36,8 @@ type feed struct {
 	columns []int // for each key of the operator, the column of the stream that it copies, or -1
 	lag     int64 // µs for which tables on the path hold rows back
 	waits   bool  // an operator on the path waits for a watermark
+
+	paths uint64 // how many paths the feed stands for
 }
 
 // followsFleet reports whether rows may wait on the path in a partition that is not known to be one device.
@@ -46,6 +50,49 @@ func (f feed) followsFleet() bool {
 type tracer struct {
 	find  func(name string) Upstream
 	feeds []feed
+	// tables has the outcome of each trace through a table. Several paths may enter a table in the same state.
+	tables map[tableEntry]tableTrace
+}
+
+// tableEntry is the state in which a path enters a table.
+type tableEntry struct {
+	table plan.Node
+	via   *plan.Scan
+	state string // the other fields of the path
+}
+
+type tableTrace struct {
+	feeds []feed
+	ok    bool
+}
+
+// add appends a feed, or merges it with an equal one.
+func (t *tracer) add(f feed) {
+	i := slices.IndexFunc(t.feeds, func(x feed) bool {
+		return x.stream == f.stream && x.via == f.via && x.lag == f.lag && x.waits == f.waits && slices.Equal(x.columns, f.columns)
+	})
+	if i < 0 {
+		t.feeds = append(t.feeds, f)
+	} else {
+		t.feeds[i].paths += f.paths
+	}
+}
+
+// table continues the trace in the plan of a table.
+func (t *tracer) table(root plan.Node, p path) bool {
+	entry := tableEntry{root, p.via, fmt.Sprint(p.columns, p.time, p.held, p.lag, p.waits)}
+	below, isKnown := t.tables[entry]
+	if !isKnown {
+		inner := tracer{find: t.find, tables: t.tables}
+		below.ok = inner.trace(root, p)
+		below.feeds = inner.feeds
+		t.tables[entry] = below
+	}
+
+	for _, f := range below.feeds {
+		t.add(f)
+	}
+	return below.ok
 }
 
 // path is the state of a trace at one node of the plan.
@@ -160,7 +207,7 @@ func (t *tracer) scan(n *plan.Scan, p path) bool {
 
 	up := t.find(n.Table)
 	if up.Plan != nil {
-		return t.trace(up.Plan, p)
+		return t.table(up.Plan, p)
 	}
 
 	// A timestamp never identifies a device.
@@ -170,7 +217,7 @@ func (t *tracer) scan(n *plan.Scan, p path) bool {
 		}
 		return c
 	})
-	t.feeds = append(t.feeds, feed{Upstream: up, stream: n, via: p.via, columns: p.columns, lag: p.lag, waits: p.waits})
+	t.add(feed{Upstream: up, stream: n, via: p.via, columns: p.columns, lag: p.lag, waits: p.waits, paths: 1})
 	return p.time >= 0 && p.time == n.Out.Time
 }
 

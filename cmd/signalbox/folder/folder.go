@@ -115,7 +115,10 @@ var (
 func (f *Found) yaml(path string) {
 	found := catalog.Disk(path, path)
 	text, err := found.Text()
-	docs, _ := yamlfile.Parse(path, []byte(text)) // for invalid YAML, the regular expressions decide
+	var docs []*yamlfile.Node // for invalid YAML or too large a file, the regular expressions decide
+	if len(text) <= catalog.MaxFileBytes && yamlfile.CheckCost(path, []byte(text)) == nil {
+		docs, _ = yamlfile.Parse(path, []byte(text))
+	}
 	hasTests := hasKey(docs, tested, exactKeys) || (len(docs) == 0 && looksTested.MatchString(text))
 
 	switch {

@@ -11,28 +11,46 @@ import (
 	"signalbox/engine/plan"
 )
 
-type tables []engine.TableInfo
+// tables answers questions about the tables of a catalog. It remembers its answers, because many paths may lead to one
+// table.
+type tables struct {
+	byName   map[string]engine.TableInfo // by lower-case name
+	keepPast map[string]bool
+	fromTime map[planColumn]bool
+}
+
+type planColumn struct {
+	root plan.Node
+	name string
+}
+
+func newTables(list []engine.TableInfo) tables {
+	all := tables{map[string]engine.TableInfo{}, map[string]bool{}, map[planColumn]bool{}}
+	for _, t := range list {
+		all.byName[strings.ToLower(t.Name)] = t
+	}
+	return all
+}
 
 // find returns the table with the given name, or the zero TableInfo. Only a streaming table has a Plan.
-func (all tables) find(name string) engine.TableInfo {
-	for _, t := range all {
-		if strings.EqualFold(t.Name, name) {
-			return t
-		}
-	}
-	return engine.TableInfo{}
-}
+func (all tables) find(name string) engine.TableInfo { return all.byName[strings.ToLower(name)] }
 
 // OnlyCurrent reduces began, a result of engine.Lives, to the tables of current values. It deletes the tables that keep
 // rows about the past, which must not be purged when the table starts empty.
 func OnlyCurrent(began map[string]string, all []engine.TableInfo) {
-	maps.DeleteFunc(began, func(table, _ string) bool { return tables(all).keepsPastRows(table) })
+	known := newTables(all)
+	maps.DeleteFunc(began, func(table, _ string) bool { return known.keepsPastRows(table) })
 }
 
 // keepsPastRows reports whether a table has one row per reading, window or period, as opposed to current values. Such
 // rows must not be purged when the table starts empty. The types of the key columns are not enough to tell: a query may
 // select a window's local date, or filter another table's sessions.
-func (all tables) keepsPastRows(name string) bool {
+func (all tables) keepsPastRows(name string) (keeps bool) {
+	if keeps, ok := all.keepPast[name]; ok {
+		return keeps
+	}
+	defer func() { all.keepPast[name] = keeps }()
+
 	t := all.find(name)
 	if t.Plan == nil {
 		return false
@@ -68,6 +86,11 @@ func (all tables) usesTime(input plan.Node, e expr.Expr) bool {
 
 // derivesFromTime reports whether a column of that name is computed from a time anywhere in a plan.
 func (all tables) derivesFromTime(root plan.Node, name string) (found bool) {
+	if found, ok := all.fromTime[planColumn{root, name}]; ok {
+		return found
+	}
+	defer func() { all.fromTime[planColumn{root, name}] = found }()
+
 	for n := range plan.All(root) {
 		i := n.Schema().Ordinal(name)
 		if found || i < 0 {

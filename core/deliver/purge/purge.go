@@ -201,7 +201,7 @@ func (w *Worker) reset(ctx context.Context) error {
 		w.version = version
 		w.since = index
 		w.began = began
-		all := tables(w.State.Tables())
+		all := newTables(w.State.Tables())
 		for table := range began {
 			if all.keepsPastRows(table) {
 				began[table] = spared
@@ -295,7 +295,7 @@ func (w *Worker) forgetRows(ctx context.Context, t sinks.Tombstone) (failed erro
 			continue
 		}
 
-		table := tables(w.State.Tables()).find(rows.Name)
+		table := newTables(w.State.Tables()).find(rows.Name)
 		device := sinks.Purge{Table: rows.Name, UpTo: t.Index, Before: t.Time, Key: rows.Key, Schema: table.Schema,
 			Round: w.done.Rewound}
 		for _, p := range withFormerNames(device, table) {

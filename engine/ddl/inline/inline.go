@@ -38,8 +38,9 @@ type Expander struct {
 	Find func(name string) (*Function, error)
 	// Tables is the catalog of the tables that subqueries in function bodies may read.
 	Tables analyze.Catalog
-	// Level is passed as analyze.Options.Level when a body is checked.
-	Level *int
+	// Level and Budget are passed in analyze.Options when a body is checked.
+	Level  *int
+	Budget *analyze.Budget
 	// Broken, if set, replaces the error for a call of an invalid function. It is for callers that report the
 	// function's own error separately, with Check.
 	Broken error

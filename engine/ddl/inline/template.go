@@ -132,7 +132,7 @@ func (x *Expander) expandScalar(t *template, e sql.Expr) sql.Expr {
 // analyse checks an expression by analysing the query SELECT e.
 func (x *Expander) analyse(e sql.Expr) error {
 	q := &sql.Query{Body: &sql.Select{Items: []sql.SelectItem{{Expr: e, Alias: "result"}}}}
-	_, err := analyze.Query(q, x.Tables, analyze.Options{Level: x.Level})
+	_, err := analyze.Query(q, x.Tables, analyze.Options{Level: x.Level, Budget: x.Budget})
 	return err
 }
 

@@ -28,7 +28,11 @@ func (o origin) inRelation(r *ddl.Relation, at int) bool {
 	case r == nil:
 		return false
 	case r.Kind == ddl.KindStreaming:
-		return o.inNode(r.Query.Root, at)
+		type question struct {
+			origin
+			at int
+		}
+		return ddl.Derived(o.catalog, r, question{o, at}, func() bool { return o.inNode(r.Query.Root, at) })
 	}
 	return strings.EqualFold(r.Name, o.table.Name) && at == o.column
 }
