@@ -24,10 +24,6 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 		return nil, err
 	}
 	p.crashes = crashed
-	go crashed.Watch(n.memory.Use, func(why string) {
-		n.log.Error(why)
-		os.Exit(1)
-	})
 
 	opt := n.cfg.engineOptions()
 	opt.ResultRows = cmp.Or(n.opts.ResultRows, opt.ResultRows)
@@ -57,7 +53,7 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 		return out, err
 	}
 
-	return fsm.New(fsm.Options{
+	m, err := fsm.New(fsm.Options{
 		Engine:      opt,
 		Outbox:      outbox.Options{Dir: filepath.Join(n.cfg.DataDir, rescue.OutboxDir), MaxBytes: n.cfg.OutboxBytes},
 		IdleTimeout: n.cfg.IdleTimeout.Microseconds(), MaxAgents: n.cfg.MaxAgents, LargeFleet: n.opts.LargeFleet,
@@ -79,6 +75,15 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 			}
 		},
 	})
+	if err != nil {
+		return nil, err
+	}
+
+	go crashed.Watch(n.memory.Use, m.OrdinaryEntry, func(why string) {
+		n.log.Error(why)
+		os.Exit(1)
+	})
+	return m, nil
 }
 
 // bareMachine creates a state machine with its outbox but without the rest of the node, for recovery. It also returns

@@ -58,6 +58,7 @@ func (n *Node) serve(p *parts) {
 		Log:       n.opts.LogOutput,
 		SSO:       p.sso,
 		Documents: p.machine.Documents,
+		Hung:      p.crashes.Hung,
 		Ready:     func() error { return n.ready(p) },
 		Current:   func() error { return p.members.Current() },
 		Members:   func(ctx context.Context, c api.MemberChange) error { return n.changeMembers(ctx, p, c) },

@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -71,6 +72,8 @@ type Server struct {
 	Agents    http.Handler
 	Metrics   http.Handler
 
+	// Hung returns the log entry whose application hangs, or 0. It may be nil.
+	Hung func() uint64
 	// Ready returns nil if this node can accept readings and answer queries.
 	Ready func() error
 	// Current returns nil once this node has replayed its log. Until then its tables and alerts are out of date.
@@ -107,6 +110,18 @@ type Server struct {
 // Caller returns who makes a request. A handler that changes something passes the request's context on, so that $audit
 // names the caller. See catalog.Catalog.Do.
 func Caller(r *http.Request) auth.Caller { return auth.Of(r.Context()) }
+
+// alive answers the liveness probe. It takes no lock, so that it answers whatever hangs.
+func (s *Server) alive(w http.ResponseWriter, _ *http.Request) {
+	if s.Hung != nil {
+		if entry := s.Hung(); entry != 0 {
+			http.Error(w, fmt.Sprintf("applying log entry %d has taken over a minute: restart this node", entry),
+				http.StatusServiceUnavailable)
+			return
+		}
+	}
+	_, _ = io.WriteString(w, "ok\n")
+}
 
 func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
 	if err := s.Ready(); err != nil {

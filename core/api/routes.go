@@ -1,7 +1,6 @@
 package api
 
 import (
-	"io"
 	"net/http"
 
 	"github.com/klauspost/compress/gzhttp"
@@ -105,8 +104,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST /v1/logout", what: "log out", serve: current(s.logout)},
 
 		// Health checks and the web UI.
-		{pattern: "GET /healthz", what: "check liveness",
-			serve: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") }), agents: true},
+		{pattern: "GET /healthz", what: "check liveness", serve: http.HandlerFunc(s.alive), agents: true},
 		{pattern: "GET /readyz", what: "check readiness", serve: http.HandlerFunc(s.ready), agents: true},
 		{pattern: "GET /", what: "get the web UI's static files", serve: s.Page},
 	}

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"signalbox/internal/atomicfile"
 )
@@ -29,12 +30,14 @@ type Notes struct {
 	applying *os.File
 
 	closed chan struct{}
+	hung   atomic.Uint64 // see Hung
 
 	// mu guards the following fields, which the watchdog reads.
 	mu      sync.Mutex
 	index   uint64        // the entry that is being applied, or 0
 	working func() string // returns the query that is running, or ""
 	thread  int           // the OS thread that applies the entry
+	blamed  bool          // the file applying has a cause
 }
 
 // crashQueries has one element for each crash on an entry: the query that was running, or "" if there was none or it is
@@ -115,7 +118,9 @@ func (c *Notes) note(index uint64) {
 func (c *Notes) blame(end crashCause) {
 	text, err := json.Marshal(end)
 	if err == nil {
+		c.blamed = true
 		_, _ = c.applying.WriteAt(text, 8)
+		_ = c.applying.Truncate(int64(8 + len(text)))
 	}
 }
 
@@ -137,8 +142,12 @@ func (c *Notes) End(harmless bool) {
 		_ = c.save() // on failure, the file keeps the earlier count
 	}
 
-	c.note(0)
 	c.mu.Lock()
+	c.note(0)
+	if c.blamed { // the entry has ended after all
+		c.blamed = false
+		_ = c.applying.Truncate(8)
+	}
 	c.index = 0
 	c.mu.Unlock()
 	runtime.UnlockOSThread()

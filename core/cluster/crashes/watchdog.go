@@ -31,11 +31,15 @@ type watchdog struct {
 	query  string
 	worked time.Duration
 	used   int64
+
+	// waiting is the ordinary entry that the previous check saw, and waited for how long the checks have seen it.
+	waiting uint64
+	waited  time.Duration
 }
 
 // Watch runs the watchdog until the notes are closed. It calls end, which must not return, when an entry does not
-// finish.
-func (c *Notes) Watch(memory func() (used, limit int64), end func(why string)) {
+// finish. ordinary is fsm.Machine.OrdinaryEntry.
+func (c *Notes) Watch(memory func() (used, limit int64), ordinary func() uint64, end func(why string)) {
 	w := &watchdog{crashes: c, memory: memory, work: threadTime, end: end}
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
@@ -45,6 +49,7 @@ func (c *Notes) Watch(memory func() (used, limit int64), end func(why string)) {
 			return
 		case <-tick.C:
 			w.check()
+			w.checkHung(ordinary())
 		}
 	}
 }
@@ -82,6 +87,7 @@ func (w *watchdog) check() {
 		return
 	}
 
+	c.note(w.entry) // prepareForKill may have withdrawn it
 	c.blame(crashCause{Query: query, Sure: true})
 	if query != "" {
 		why += " in the query " + query
