@@ -41,6 +41,8 @@ type Table struct {
 	TableKind     string  `json:"table_kind,omitempty"`  // see ddl.Shape.Kind
 	TimeSeries    bool    `json:"time_series,omitempty"` // from and to of a query restrict it
 	WindowSeconds float64 `json:"window_seconds,omitempty"`
+	// StateTTLSeconds is how long the row of a silent device stays.
+	StateTTLSeconds float64 `json:"state_ttl_seconds,omitempty"`
 
 	EditRole  auth.Role `json:"edit_role,omitempty"`  // for an editable table, the role that may edit its rows
 	Source    string    `json:"source,omitempty"`     // the source from which it is polled
@@ -76,7 +78,7 @@ func (x *reader) restrictTable(t Table) Table {
 	if x.access.Granted() {
 		t = Table{Name: t.Name, Kind: t.Kind, Mode: t.Mode, Columns: t.Columns, Key: t.Key, Entity: t.Entity, Time: t.Time,
 			End: t.End, Single: t.Single, Windowed: t.Windowed, Reads: []string{},
-			TableKind: t.TableKind, TimeSeries: t.TimeSeries, WindowSeconds: t.WindowSeconds}
+			TableKind: t.TableKind, TimeSeries: t.TimeSeries, WindowSeconds: t.WindowSeconds, StateTTLSeconds: t.StateTTLSeconds}
 	}
 
 	t.Rows = 0
@@ -165,6 +167,7 @@ func describe(t *engine.TableInfo, tables semantics.Catalog) Table {
 	out.End = shape.End
 	out.TimeSeries = shape.Time != "" && !isWindowed(t)
 	out.WindowSeconds = shape.Period.Seconds()
+	out.StateTTLSeconds = float64(t.Options.StateTTL) / 1e6
 
 	for _, c := range semantics.OfTable(t.Name, t.Schema, tables) {
 		out.Columns = append(out.Columns, TableColumn(c))

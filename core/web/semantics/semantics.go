@@ -1,6 +1,6 @@
 // Package semantics derives from a query's plan what its columns mean beyond their types: the period that a time labels,
-// whether it is a wall time (what a local clock shows, as opposed to an instant), and whether a column identifies a
-// device.
+// whether it is a wall time (what a local clock shows, as opposed to an instant), whether a column identifies a
+// device, and which column says how old a value is.
 //
 // It follows columns through the plans of streaming tables down to the streams, and reads no rows. A fact that it
 // cannot derive is left out.
@@ -33,6 +33,11 @@ type Facts struct {
 	Period string `json:"period,omitempty"`
 	// PeriodEnd marks values that label the end of their bucket, or its last date.
 	PeriodEnd bool `json:"period_end,omitempty"`
+
+	// Newest marks the time of the newest reading that went into a row, as max(time) gives it.
+	Newest bool `json:"newest_time,omitempty"`
+	// TimeColumn names the column that says when this value was measured, if not every reading has the value.
+	TimeColumn string `json:"time_column,omitempty"`
 
 	period period // the bucket that Period and PeriodEnd describe
 }
@@ -101,6 +106,7 @@ func (t *tracer) columns(n plan.Node) (columns []Column) {
 	for i, f := range n.Schema().Fields {
 		columns = append(columns, Column{f.Name, f.Type.String(), t.column(n, i).facts()})
 	}
+	t.describeAges(n, columns)
 	return columns
 }
 

@@ -37,6 +37,9 @@ type value struct {
 	key   string  // see Facts.DeviceKey
 	extra bool    // see Facts.ExtraKey
 	edges []value // the start and the end of a window; nil for any other value
+
+	reading       reading // the reading that the value comes from, if it is the newest of a group
+	isReadingTime bool    // the value is the time of that reading
 }
 
 // unknown returns a value of which only the type is known. A time becomes a source of its own.
@@ -128,7 +131,9 @@ func (t *tracer) trace(n plan.Node, i int) value {
 			return t.derive(n, n.Keys[i])
 		}
 		if call := i - len(n.Keys); call < len(n.Calls) {
-			return t.aggregated(n, fields[i].Type, n.Calls[call].Args)
+			v := t.aggregated(n, fields[i].Type, n.Calls[call].Args)
+			v.reading, v.isReadingTime = readingOf(n, &n.Calls[call])
+			return v
 		}
 		return value{}
 	case *plan.Analytic:
@@ -188,7 +193,7 @@ func (t *tracer) hasStreamKey(table Table) bool {
 // aggregated describes a function of several rows, such as max(time).
 func (t *tracer) aggregated(n plan.Node, result column.Type, args []expr.Expr) value {
 	if len(args) == 0 || !isTime(result.Kind) {
-		return value{}
+		return stored(result)
 	}
 	return madeOf(result, t.derive(n, args[0]))
 }
@@ -304,6 +309,8 @@ func computed(x expr.Expr, values map[expr.Expr]value) value {
 	}
 
 	v := madeOf(x.Type(), inputs...)
+	v.inheritReading(x, inputs)
+
 	// The result of a cast, a coalesce or a CASE is a device key if all its possible results are. A result of a time
 	// type has a source, and is never marked as a key.
 	if passed := expr.PassedOn(x); passed != nil && v.source == nil {
