@@ -51,6 +51,7 @@ func (n *Node) ownConditions(p *parts, s *fsm.Status) []condition.Condition {
 		condition.Each(condition.Membership, "", p.members.Trouble()),
 		p.agents.Conditions(),
 		p.repairConditions(),
+		p.catalog.BackfillConditions(),
 		health.Conditions(),
 		n.limitConditions(p),
 		conditions.Divergence(node, p.machine.Mismatch()))

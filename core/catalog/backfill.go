@@ -237,6 +237,10 @@ func coverageText(a *recompute.Action) string {
 // not accept.
 func (c *Catalog) backfill(ctx context.Context, b *backfill) (index uint64, err error) {
 	report, err := c.runner().Do(ctx, b.Command)
+	if err == nil {
+		c.noteRejectedHistory(b.Tables, &report)
+	}
+
 	missed := c.Missed()
 	canRepair := c.sinks().Store.Queries != nil
 	for _, name := range b.Tables {

@@ -108,6 +108,7 @@ type Catalog struct {
 	keySearches     background // see addKnownKeys
 	local           recompute.Local
 	upgradeFailures sync.Map                // why RunUpgrades could not upgrade a table, by its name
+	rejectedHistory sync.Map                // the rejectedHistory of a table, by its name
 	previewing      atomic.Pointer[job.Job] // the progress of the running preview, which is reported as if it were a job
 }
 
