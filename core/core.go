@@ -16,6 +16,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -666,7 +667,7 @@ func (n *Node) attach(p *parts, was string) {
 
 	p.notifier = notify.New(notify.Options{State: p.machine, Leadership: p.store,
 		Secrets: filepath.Join(n.cfg.DataDir, secretsDir), ExternalURL: n.cfg.externalURL(),
-		Forgotten: p.machine.Tombstones, EndsLostEpisode: p.machine.EndsLostEpisode,
+		DeviceKey: p.deviceKey, Forgotten: p.machine.Tombstones, EndsLostEpisode: p.machine.EndsLostEpisode,
 		Ack: func(ctx context.Context, cursor string, upTo uint64) error {
 			_, err := p.proposer.Submit(ctx, fsm.SinkAckItem(fsm.SinkAck{Cursors: []fsm.SinkCursor{{Name: cursor, UpTo: upTo}}}))
 			return err
@@ -674,6 +675,20 @@ func (n *Node) attach(p *parts, was string) {
 		Log: n.log})
 
 	p.attached.Store(p.agents)
+}
+
+// deviceKey returns the key of a stream, or the columns of a streaming table that copy such a key.
+func (p *parts) deviceKey(table string) []string {
+	for _, t := range p.machine.Tables() {
+		switch {
+		case !strings.EqualFold(t.Name, table):
+		case t.Kind == ddl.KindStream:
+			return t.Entity
+		default:
+			return t.Device
+		}
+	}
+	return nil
 }
 
 // listen opens the ports. Only probes are answered there until serve is called.

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -125,7 +124,8 @@ type writer struct {
 	rules map[string]alert.Rule // by "group/name"
 	pages []page                // in the order of their names
 	trace func(group, rule string, labels []alert.Label) (alert.Trace, bool)
-	link  string // the base URL of the dashboard; empty if messages have no link
+	key   func(table string) []string // see Options.DeviceKey
+	link  string                      // the base URL of the dashboard; empty if messages have no link
 	now   time.Time
 
 	// failed reports that a template has failed. The rule is nil if the template is the receiver's own.
@@ -565,17 +565,6 @@ func (w *writer) formatTime(us int64) string {
 		return t.Format("15:04 MST")
 	}
 	return t.Format("Mon 2 Jan 15:04 MST")
-}
-
-// pageURL returns the URL of the device's page for a single alert with an identifying label, and otherwise the URL of
-// the list of alerts.
-func (w *writer) pageURL(list []*change) string {
-	if len(list) == 1 {
-		if keys := w.keys(list[0]); len(keys) > 0 {
-			return w.link + "/#/key/" + url.PathEscape(keys[0].Name) + "/" + url.PathEscape(keys[0].Value)
-		}
-	}
-	return w.link + "/#/alerts"
 }
 
 // templateData is the input of a receiver's title and text templates. Its fields are named as in Alertmanager.

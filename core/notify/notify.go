@@ -56,6 +56,8 @@ type Options struct {
 	// Log gets the log messages.
 	Log *slog.Logger
 
+	// DeviceKey returns the columns of a stream or table that name a device. It may be nil.
+	DeviceKey func(table string) []string
 	// Forgotten lists the forgotten devices, oldest first. If it is nil, their retained topics are not cleared.
 	Forgotten func() []sinks.Tombstone
 	// EndsLostEpisode reports whether a historical transition ends an episode that may have been published as firing
@@ -352,6 +354,7 @@ func (n *Notifier) writer(r *receiver, now time.Time) *writer {
 		rules: map[string]alert.Rule{},
 		pages: readPages(n.opts.State.Documents(ddl.KindPage)),
 		trace: n.opts.State.Trace,
+		key:   n.opts.DeviceKey,
 	}
 	w.failed = func(text string, of *alert.Rule) { n.templateFailed(r, text, of) }
 	for _, rule := range n.opts.State.Rules() {
