@@ -40,7 +40,7 @@ func TestPanelWarnings(t *testing.T) {
 		link("page: trip, from: km"):              "no TIMESTAMP or DATE column km",
 		link("page: trip, variables: {bus: car}"): "the page trip has no variable bus",
 		link("page: trip, variables: {car: bus}"): `no column "bus"`,
-		link("page: Twin"):                        "the pages Twin and main have the same title",
+		link("page: Twin"):                        "",
 
 		layer("color: car, size: km"): "",
 		layer("color: speed"):         "no column speed for color",

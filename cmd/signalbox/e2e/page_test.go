@@ -217,12 +217,8 @@ func (b *browser) open(t *testing.T, path string) {
 	}
 	eventually(t, "the page "+path, func(context.Context) error {
 		// A drawing of the page before may still have come to its end.
-		drawn, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](`(() => {
-			const [page, ...rest] = location.hash.slice(2).split('?')[0].split('/').map(decodeURIComponent);
-			const name = rest.join('/') || page;
-			return document.querySelector('main').textContent !== '' && !document.querySelector('.placeholder')?.textContent.startsWith('Loading')
-				&& document.title === (name ? name + ' · ' : '') + 'Signalbox';
-		})()`))
+		drawn, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](`((main) => main.textContent !== '' && main.dataset.address === location.hash
+			&& !document.querySelector('.placeholder')?.textContent.startsWith('Loading'))(document.querySelector('main'))`))
 		if err == nil && !drawn {
 			err = errors.New("it is not drawn")
 		}

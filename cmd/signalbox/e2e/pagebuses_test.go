@@ -47,7 +47,7 @@ func TestPageOfLargeFleet(t *testing.T) {
 	b.shows(t, "/alerts", "h2", "Active100 of 373")
 
 	const comment = "<img src=x> extra buses sent"
-	b.enter(t, "main [name=q]", "busfull b01")
+	b.enter(t, "main [name=q]", "busfull b01*")
 	b.clickText(t, ".bulk label", "Select all 100")
 	b.clickText(t, ".bulk button", "Acknowledge 100 alerts")
 	b.enter(t, "dialog input", comment)
@@ -57,7 +57,7 @@ func TestPageOfLargeFleet(t *testing.T) {
 	b.enter(t, "main [name=q]", "")
 	b.enter(t, "[name=ack]", "no")
 	b.contains(t, "h2", "100 of 273 matching")
-	b.shows(t, "/alerts/history?ack=yes&q=extra+b015", "h2", "Episodes10")
+	b.shows(t, "/alerts/history?ack=yes&q=extra+b015*", "h2", "Episodes10")
 	b.contains(t, "#episodes", comment)
 	b.shows(t, "/alerts/history?from=2h&to=1h", "h2", "Episodes0")
 	b.shows(t, "/alerts/history?state=resolved", "#episodes :is([data-part=device], [data-part=max])", "b2000 72")
@@ -84,7 +84,7 @@ func TestPageOfLargeFleet(t *testing.T) {
 		b.until(t, "["+firstScreen[width]+
 			"].every((s) => document.querySelector(s).getBoundingClientRect().bottom + scrollY < 800)")
 	}
-	b.checkAccess(t, "/alerts?q=b015", "/alerts/history?q=b015", "/alerts/rules", "/key/bus_id/b0150", "/")
+	b.checkAccess(t, "/alerts?q=b015*", "/alerts/history?q=b015*", "/alerts/rules", "/key/bus_id/b0150", "/")
 	if p := b.complaints(); len(p) > 0 {
 		t.Errorf("the browser complains: %s", strings.Join(p, "; "))
 	}

@@ -34,7 +34,7 @@ func TestMarkersDoNotHideTheLayerOfTheirTable(t *testing.T) {
 	t.Parallel()
 	b := pageOf(t, binPages, binReadings)
 	b.do(t, chromedp.EmulateViewport(desktop, 1000))
-	b.shows(t, "/table/Bin_Now", "#count", "3 rows") // before the map, which keeps a layer for a minute
+	b.shows(t, "/table/Bin_Now", "#count", "3 rows")
 	b.open(t, "/page/Bins")
 	b.contains(t, ".keys span:has(.ramp)", "590")
 
@@ -44,8 +44,8 @@ func TestMarkersDoNotHideTheLayerOfTheirTable(t *testing.T) {
 	b.until(t, fmt.Sprintf(order, "point hue-blue,place,point shade,point shade,place bad"))
 
 	type box struct{ Left, Top, Height float64 }
-	row := evaluate[box](t, b, `document.querySelector('.map .place:not(.halo, .bad)').getBoundingClientRect().toJSON()`)
+	row := evaluate[box](t, b, `document.querySelector('.map .point.shade:has(+ .rim)').getBoundingClientRect().toJSON()`)
 	b.do(t, chromedp.MouseEvent("mouseMoved", row.Left, row.Top+row.Height/2))
-	b.contains(t, "#place", "a: Fill 10 · Free: a · Free 90 · Due 1 h 30 min")
+	b.contains(t, "#place", "a: Free: a · Free 90 · Due 1 h 30 min")
 	b.contains(t, ".layers .warn", "Layer Due: color cannot use the duration due")
 }

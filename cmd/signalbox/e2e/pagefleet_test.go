@@ -96,7 +96,7 @@ groups:
 		b.shows(t, "/fleet?q=BUS-1277", firstTwo, "bus-1277")
 		click("bus-1277", "/fleet/bus-1277")
 		b.shows(t, "/fleet/bus-1277", "#errors li", "Decoding: "+markup)
-		b.shows(t, "/fleet/bus-1277", "#agent div:nth-child(n+2):nth-child(-n+9) dd", "0 0 % up 3 7 s 1.3 GB local 1.2.3")
+		b.shows(t, "/fleet/bus-1277", "#agent div:nth-child(n+2):nth-child(-n+9) dd", "0 0 % unknown 3 7 s 1.3 GB local 1.2.3")
 
 		c.answers("SELECT count(*) FROM alerts", "21")
 		b.shows(t, "/", ".urgent tr:nth-child(-n+2) [data-part=alert]", "MuchData SiteOffline")

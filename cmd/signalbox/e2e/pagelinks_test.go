@@ -33,7 +33,6 @@ CREATE STREAMING TABLE minutes AS SELECT window.start AS start, car, max(km) AS 
       query: SELECT start, car, km, end FROM trips ORDER BY start
       link: {page: trip, from: start, to: end, variables: {car: car, start: start}}
     - {table: trips, columns: [km], link: {page: trip, from: start, to: end, variables: {car: car}}}
-    - {title: Timed, query: "SELECT end AS km_time, km FROM trips ORDER BY 1", link: {page: trip}}
     - {title: Starts, query: SELECT start FROM starts}
     - {title: Steps, query: "SELECT km - lag(km) OVER (ORDER BY time) AS step FROM car"}`,
 	"trip.yaml": `page:
@@ -85,7 +84,6 @@ func TestARowOfTripsOpensItsTrip(t *testing.T) {
 	})
 
 	t.Run("links", func(t *testing.T) {
-		b.shows(t, since(-1), "[id='rows:Timed'] a", "4 7") // its first column is not shown
 		b.shows(t, since(-1), "[id='rows:trips'] a", "7 4")
 		b.clickText(t, "[id='rows:trips'] a", "7")
 		b.contains(t, "[id='figure:Readings']", "2")

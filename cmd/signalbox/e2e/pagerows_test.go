@@ -18,21 +18,33 @@ import (
 // pageOf applies files, sends readings in line protocol and opens the page.
 func pageOf(t *testing.T, files map[string]string, lines string) *browser {
 	t.Helper()
+	c, _ := shopOf(t, files, lines)
+	return openBrowser(t, c.url(0))
+}
+
+// shopOf starts a node and an agent, applies files, and sends readings in line protocol. send sends more.
+func shopOf(t *testing.T, files map[string]string, lines string, settings ...string) (c *cluster, send func(lines string)) {
+	t.Helper()
 	broker := devservices.Mosquitto(t)
-	c := startCluster(t, 1, "")
+	c = startCluster(t, 1, strings.Join(settings, "\n"))
 	var paths []string
 	for name, text := range files {
 		paths = append(paths, c.write(name, text))
 	}
 	c.apply(paths...)
+
 	c.agent("shop", broker.URL, "linger: 0s\nmappings: [{topic: 'shop/{name}', format: line_protocol}]\n")
 	shop := paho.NewClient(paho.NewClientOptions().AddBroker(broker.URL).SetClientID("devices"))
 	await(t, shop.Connect())
-	defer shop.Disconnect(100)
-	for some := range slices.Chunk(slices.Collect(strings.Lines(lines)), 500) {
-		await(t, shop.Publish("shop/all", 1, false, strings.Join(some, "")))
+	t.Cleanup(func() { shop.Disconnect(100) })
+	send = func(lines string) {
+		for some := range slices.Chunk(slices.Collect(strings.Lines(lines)), 500) {
+			await(t, shop.Publish("shop/all", 1, false, strings.Join(some, "")))
+		}
 	}
-	return openBrowser(t, c.url(0))
+
+	send(lines)
+	return c, send
 }
 
 // shows opens a page and waits until the elements of a selector read as wanted. A red mark is a star, and what is grey is in brackets.
@@ -131,18 +143,17 @@ func TestPageShowsOldValuesAlike(t *testing.T) {
 	b := pageOf(t, map[string]string{
 		"doors.sql": "CREATE STREAM door (time TIMESTAMP, door STRING, volts DOUBLE, " + declared + ");\n" +
 			"CREATE STREAMING TABLE door_now OPTIONS (mode 'update') AS SELECT door, max(time) AS time" + pairs.String() + " FROM STREAM door GROUP BY door;\n" +
-			"CREATE STREAMING TABLE last OPTIONS (mode 'update') AS SELECT max(time) AS time, max(level) AS level, max(time) FILTER (WHERE level > 0) AS level_time FROM STREAM door WHERE door = 'd01';",
+			"CREATE STREAMING TABLE last OPTIONS (mode 'update') AS SELECT max(time) AS time, max_by(level, time) FILTER (WHERE level > 0) AS level, max(time) FILTER (WHERE level > 0) AS measured FROM STREAM door WHERE door = 'd01';",
 		"all.yaml":    "page: {name: a, title: All}",
 		"chosen.yaml": "page: {name: b, title: Chosen, tables: [{table: door_now, columns: [door, level, locked, state]}]}",
 	}, lines.String())
 	const (
 		first  = "[id='rows:door_now'] tr:nth-child(-n+3) "
 		head   = "table:has([id='rows:door_now']) th"
-		values = "7 no shut (7) (no) (shut) () () ()"
+		values = "7 no shut (7) (no) (shut) (7) (no) (shut)"
 	)
-	b.shows(t, "/table/door_now", first+"td:nth-child(n+3):nth-child(-n+5)", values)
-	b.shows(t, "/table/door_now", head, heads)
-	b.shows(t, "/table/door_now", "#count", "60 rows") // hidden columns take no room from rows
+	b.shows(t, "/table/door_now", first+"td:is(:nth-child(3), :nth-child(5), :nth-child(7))", values)
+	b.shows(t, "/table/door_now", head+":nth-child(-n+5)", "Door Time Level Level time Locked")
 	b.shows(t, "/", head, "Door Level Time Locked State S0 S1")
 	b.shows(t, "/", first+"td:is(:nth-child(2), :nth-child(4), :nth-child(5))", values)
 	b.shows(t, "/", ".figure.old [id='figure:last.level']", "7")
@@ -150,7 +161,7 @@ func TestPageShowsOldValuesAlike(t *testing.T) {
 	b.shows(t, "/page/Chosen", first+"td:nth-child(n+2)", values)
 	b.shows(t, "/key/door/d00", "dl dt", strings.TrimPrefix(heads, "Door "))
 	b.shows(t, "/key/door/d01", "dl div:nth-child(n+2):nth-child(-n+4) dd", "(7) (no) (shut)")
-	b.shows(t, "/key/door/d02", "dl div:nth-child(n+2):nth-child(-n+4) dd", "() () ()")
+	b.shows(t, "/key/door/d02", "dl div:nth-child(n+2):nth-child(-n+4) dd[data-age='2 days']", "(7) (no) (shut)")
 	if p := b.complaints(); len(p) > 0 {
 		t.Errorf("the browser complains: %s", strings.Join(p, "; "))
 	}

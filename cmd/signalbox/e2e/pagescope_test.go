@@ -40,7 +40,7 @@ func TestPageOfADepot(t *testing.T) {
 			}
 			b.checkViews(t, width, paths...)
 			b.shows(t, "/?"+filter, figures, "180 2")
-			b.contains(t, "h2", "Map4 current positions")
+			b.contains(t, ".map[aria-label^='Map of 4 positions']", "")
 			b.until(t, `!document.querySelector('main').textContent.includes('south')`)
 		}
 		for path, name := range map[string]string{"/table/bus?": "bus.csv", "/alerts/history?": "alert-episodes.csv"} {

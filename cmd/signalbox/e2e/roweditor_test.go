@@ -63,8 +63,8 @@ func TestTheEditorSuitsAnOperator(t *testing.T) {
 	t.Log("Not even the second click of a double click on the confirmation deletes the row.")
 	b.clickText(t, "main td button", "Edit")
 	b.clickText(t, "dialog button", "Delete")
-	b.until(t, `(document.querySelector('dialog form').lastChild.firstChild.dispatchEvent(new MouseEvent('click', {detail: 2})),
-		!document.querySelector('dialog form').inert)`)
+	b.until(t, `(document.querySelector('dialog form').lastChild.firstChild.dispatchEvent(new MouseEvent('click', {detail: 2, bubbles: true})),
+		!document.querySelector('dialog button:disabled'))`)
 	b.clickText(t, "dialog button", "Cancel")
 
 	b.clickText(t, "main a", "Changes")

@@ -63,13 +63,6 @@ func (l *Link) fits(shown *column.Schema, pages map[string]Page) error {
 		return fmt.Errorf("no page has the name %s; write one of %s", l.Page, strings.Join(slices.Sorted(maps.Keys(pages)), ", "))
 	}
 
-	// The URL of a dashboard contains its title, and opens the first dashboard with that title.
-	for _, name := range slices.Sorted(maps.Keys(pages)) {
-		if name != strings.ToLower(l.Page) && pages[name].Title == target.Title {
-			return fmt.Errorf("the pages %s and %s have the same title, and so the same address; change one", l.Page, name)
-		}
-	}
-
 	for _, name := range []string{l.From, l.To} {
 		if at := ordinal(shown, name); name != "" && (at < 0 || !plan.IsTime(shown.Fields[at].Type)) {
 			return fmt.Errorf("it has no TIMESTAMP or DATE column %s", name)

@@ -1,41 +1,67 @@
+// @ts-check
 // What somebody does about an alert: take care of it, silence it for a while, or close it. The node writes down who did it.
-import { get } from './api.js';
+import { commentField, confirmDialog } from './confirm.js';
 import { h, showDialog } from './dom.js';
+import { endSilence, silenceAlerts, silenceRule } from './silences.js';
+import { post } from './api.js';
+/** @import { Alert } from './types.js' */
 
-const spans = { '1h': '1 hour', '4h': '4 hours', '1d': '1 day', '7d': '1 week' };
+const IDS_PER_REQUEST = 7; // a matcher may have 256 bytes
 
-export const post = (path, body) => get(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
-
-// press is a button that does something at the node and then shows what happened, or why not.
-export function press(text, path, body, say) {
-  return h('button', { type: 'button', onclick: async (event) => {
-    const button = event.currentTarget;
-    button.disabled = true;
-    try {
-      say(await post(path, typeof body === 'function' ? body() : body), true);
-      dispatchEvent(new Event('redraw'));
-    } catch (error) {
-      say({ done: error.message }, false);
-    }
-    button.disabled = false;
-  } }, text);
+/** @type {(title: string, list: Alert[]) => void} An acknowledgement that an alert already has stays. */
+export function acknowledge(title, list) {
+  const ids = list.filter((a) => !a.acknowledged).map((a) => a.id);
+  const kept = list.length - ids.length;
+  const comment = commentField();
+  confirmDialog(title, 'Acknowledge', [kept > 0 && h('p', null, `${kept} of these already have an acknowledgement, which stays.`), comment],
+    async (showProgress) => {
+      while (ids.length > 0 && showProgress(ids.length + ' remaining…')) {
+        await post('v1/alerts', { do: 'ack', why: comment.value, match: ['id=~' + ids.slice(0, IDS_PER_REQUEST).join('|')] })
+          .catch((error) => { if (error.status !== 404) throw error; }); // they have all ended meanwhile
+        ids.splice(0, IDS_PER_REQUEST);
+      }
+    });
 }
 
-// actionsFor opens a dialog about one alert.
+/** @type {(a: Alert, about: string, why: string) => void} */
+function askToClose(a, about, why) {
+  const comment = commentField(why);
+  confirmDialog(`Close ${a.rule} ${about}?`, 'Close alert', [h('p', null, 'The alert ends now, although no reading has cleared it. '
+    + 'It starts again with the next reading that meets its condition.'), comment],
+  () => post('v1/alerts', { do: 'close', why: comment.value, match: ['id=' + a.id] }));
+}
+
+/** @type {(a: Alert, about: string, handling: string) => void} Opens a dialog about one alert. */
 export function actionsFor(a, about, handling) {
-  const note = h('p', { role: 'status' });
-  const why = h('input', { name: 'why', placeholder: 'Comment (visible to others)', 'aria-label': 'Comment', maxlength: 500 });
-  const span = h('select', { 'aria-label': 'Duration' }, Object.entries(spans).map(([value, text]) => h('option', { value }, text)));
-  const wide = h('select', { 'aria-label': 'Silence scope' }, h('option', { value: 'one' }, 'this alert'), h('option', { value: 'rule' }, 'all ' + a.rule + ' alerts'));
-  const one = ['id=' + a.id];
-  const say = ({ done, warning }, ok) => {
-    if (ok && !warning) dialog.close();
-    else note.replaceChildren(h('span', { class: ok ? 'warn' : 'bad' }, done, warning ? '. Warning: ' + warning : ''));
+  const note = h('p', { class: 'bad', role: 'status' });
+  const why = commentField();
+
+  /** @param {{currentTarget: HTMLButtonElement}} event */
+  const toggleAck = async ({ currentTarget: button }) => {
+    button.disabled = true;
+    try {
+      await post('v1/alerts', { do: a.acknowledged ? 'unack' : 'ack', why: why.value, match: ['id=' + a.id] });
+      dialog.close();
+    } catch (error) {
+      note.textContent = error.message;
+    }
+    button.disabled = false;
+    dispatchEvent(new Event('redraw'));
   };
-  const act = (text, body) => press(text, 'v1/alerts', () => ({ why: why.value, match: one, ...body() }), say);
-  const dialog = showDialog({ 'aria-labelledby': 'care' }, h('h2', { id: 'care' }, a.rule, h('small', null, about)), a.annotations?.summary ? h('p', null, a.annotations.summary) : null,
+
+  /** @type {(text: string, open: () => void, kind?: string) => Element} A button that leads to another dialog. */
+  const step = (text, open, kind) => h('button', { type: 'button', class: kind, 'aria-haspopup': 'dialog', onclick: () => {
+    dialog.close();
+    open();
+  } }, text);
+
+  const dialog = showDialog({ 'aria-labelledby': 'care' }, h('h2', { id: 'care' }, a.rule, h('small', null, about)),
+    a.annotations?.summary ? h('p', null, a.annotations.summary) : null,
     handling ? h('p', { class: 'soft' }, handling) : null, why,
-    h('div', { class: 'tools' }, a.acknowledged ? act('Unacknowledge', () => ({ do: 'unack' })) : Object.assign(act('Acknowledge', () => ({ do: 'ack' })), { className: 'main' }), act('Close alert', () => ({ do: 'close' }))),
-    h('div', { class: 'tools' }, act('Silence', () => ({ do: 'silence', for: span.value, match: wide.value === 'one' ? one : ['alertname=' + JSON.stringify(a.rule)] })), wide, h('span', null, 'for'), span),
-    note, h('form', { method: 'dialog' }, h('button', null, 'Cancel')));
+    h('div', { class: 'tools' },
+      h('button', { type: 'button', class: !a.acknowledged && 'main', onclick: toggleAck }, a.acknowledged ? 'Unacknowledge' : 'Acknowledge'),
+      a.silenced ? step('End silence…', () => endSilence(a.silenced, [a])) : step('Silence…', () => silenceAlerts([a], why.value)),
+      step(`Silence all ${a.rule} alerts…`, () => silenceRule(a, why.value))),
+    note,
+    h('form', { method: 'dialog', class: 'tools' }, h('button', null, 'Cancel'), step('Close alert…', () => askToClose(a, about, why.value), 'apart')));
 }

@@ -30,7 +30,7 @@ export function filterForm(address, options, filters, extra) {
   };
   return h('form', { class: 'tools filters', role: 'search', onsubmit: apply, onchange: apply },
     h('input', {
-      type: 'search', name: 'q', placeholder: 'Search rule, device or text', 'aria-label': 'Search alerts',
+      type: 'search', name: 'q', placeholder: 'Search, as in F4, F4* or depot=north', 'aria-label': 'Search alerts',
       value: options.get('q') ?? '',
     }),
     filters.map(({ name, title, values }) => h('select', { name, 'aria-label': title },
@@ -38,5 +38,21 @@ export function filterForm(address, options, filters, extra) {
     extra);
 }
 
-/** @param {URLSearchParams} options */
-export const searchWords = (options) => (options.get('q') ?? '').toLowerCase().split(/\s+/).filter((word) => word);
+/** @typedef {{label?: string, value: string, pattern?: string}} Term It has a label, or else a regular expression for lower case. */
+
+/**
+ * Splits a search into terms, all of which must hold. freezer=F4 selects by a label, exactly. Any other word may stand
+ * anywhere, but one with a digit only as a whole, so that F4 does not find F40. F4* finds both.
+ * @type {(options: URLSearchParams) => Term[]}
+ */
+export function searchTerms(options) {
+  return ((options.get('q') ?? '').match(/(?:"[^"]*"|\S)+/g) ?? []).map((word) => {
+    const [, label, value = word] = word.match(/^([A-Za-z_$][\w$]*)=(.+)$/) ?? [];
+    const text = value.replace(/^"(.*)"$/, '$1');
+    if (label) return { label, value: text };
+
+    const literal = text.toLowerCase().replace(/\*$/, '').replace(/[\\.+*?()|[\]{}^$]/g, '\\$&');
+    const isName = /\d/.test(text);
+    return { value: text, pattern: (isName ? '(^|[^a-z0-9])' : '') + literal + (isName && !text.endsWith('*') ? '([^a-z0-9]|$)' : '') };
+  });
+}

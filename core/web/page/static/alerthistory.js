@@ -1,6 +1,6 @@
 // @ts-check
 // The alert history: episodes in the time range, searched and filtered by the node.
-import { ackFilter, alertTabs, filterForm, PAGE_ROWS, searchWords } from './alertfilters.js';
+import { ackFilter, alertTabs, filterForm, PAGE_ROWS, searchTerms } from './alertfilters.js';
 import { quoteText } from './api.js';
 import { h } from './dom.js';
 import { episodeGrid, loadEpisodes } from './episodes.js';
@@ -23,7 +23,8 @@ export const alertHistoryPage = async (_, options) =>
 
 /** @param {URLSearchParams} options */
 async function episodesCard(options) {
-  const conditions = searchWords(options).map((word) => `contains(${SEARCHED}, ${quoteText(word)})`);
+  const conditions = searchTerms(options).map(({ label, value, pattern }) => (label
+    ? `${label === 'alertname' ? 'rule' : `labels[${quoteText(label)}]`} = ${quoteText(value)}` : `${SEARCHED} RLIKE ${quoteText(pattern)}`));
   if (options.get('state')) conditions.push('state = ' + quoteText(options.get('state')));
   if (options.get('ack')) conditions.push('acknowledged_at IS ' + (options.get('ack') === 'yes' ? 'NOT NULL' : 'NULL'));
   const { list, total, csv, unfiltered } = await loadEpisodes(conditions, rowLimit(options, PAGE_ROWS));

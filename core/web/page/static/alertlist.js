@@ -3,10 +3,10 @@
 import { actionsFor } from './actions.js';
 import { h } from './dom.js';
 import { ago, bothTimes, time } from './format.js';
-import { agentLink, fires, grid, isBuiltIn, keyLink, keysOf, rank } from './parts.js';
+import { agentLink, deviceLabels, fires, grid, isBuiltIn, keyLink, keysOf, toneOf } from './parts.js';
 import { around, withRange } from './range.js';
 import { notFiltered } from './filter.js';
-import { grant } from './session.js';
+import { may } from './session.js';
 /** @import { Bounds } from './range.js' */
 /** @import { Alert } from './types.js' */
 
@@ -16,9 +16,14 @@ const TIMESTAMP = /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d/; // such a label names a 
 
 /** @type {(a: Labelled, bounds: Bounds, except?: string) => Element} Links to its devices at the time of an alert. */
 export function deviceLinks(a, bounds, except) {
-  return h('span', null, keysOf(a).filter(([name]) => name !== except).map(([name, v], i) => {
-    const href = isBuiltIn(a) && name === 'agent' ? agentLink(v) : withRange(keyLink(name, v), bounds);
-    return [i > 0 && ', ', TIMESTAMP.test(v) ? v : h('a', { href }, v)];
+  const labels = keysOf(a).filter(([name]) => name !== except);
+  const devices = isBuiltIn(a) ? ['agent'] : deviceLabels(keysOf(a).map(([name]) => name));
+  /** @param {string[]} label */
+  const isDevice = ([name, v]) => devices.includes(name) && !TIMESTAMP.test(v);
+
+  return h('span', null, [...labels.filter(isDevice), ...labels.filter((label) => !isDevice(label))].map(([name, v], i) => {
+    const href = isBuiltIn(a) ? agentLink(v) : withRange(keyLink(name, v), bounds);
+    return [i > 0 && ', ', isDevice([name, v]) ? h('a', { href }, v) : h('span', { class: 'soft', title: name }, v)];
   }));
 }
 
@@ -38,7 +43,7 @@ export const subject = (a) => keysOf(a).map(([, v]) => v).join(', ');
 
 /** @param {Pick<Alert, 'state' | 'by' | 'silenced'>} a */
 export function badge(a) {
-  const active = a.silenced || !fires(a) ? 'calm' : ['bad', 'warn', 'warn', 'bad'][rank(a)];
+  const active = a.silenced || !fires(a) ? 'calm' : toneOf(a);
   return h('span', { class: 'badge ' + (a.state === 'resolved' ? 'good' : active) }, a.state.replace('-', ' '));
 }
 
@@ -86,7 +91,7 @@ export function alertGrid(list, { own, checkbox } = {}) {
   const hasDevices = !own || list.some((a) => keysOf(a).length > 1);
   const parts =
     ['state', 'alert', hasDevices && 'about', 'value', 'since', full && 'severity', full && 'message',
-      !grant() && 'care'].filter((part) => part);
+      may('operate') && 'care'].filter((part) => part);
   const heads = { about: 'Device', care: h('span', { class: 'unseen' }, 'Actions') };
   const columns =
     parts.map((part) => ({ name: part, part, head: heads[part], type: part === 'value' ? 'double' : undefined }));

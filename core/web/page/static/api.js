@@ -1,29 +1,42 @@
 // The public HTTP API, used as any other client would use it.
+import { request } from './connection.js';
 import { filtered } from './filter.js';
 
-export async function get(path, options) {
-  const answer = await fetch(filtered(path), options);
-  const text = await answer.text();
-  if (answer.ok) {
-    const body = /\d{16}/.test(text) ? JSON.parse(text, exact) : JSON.parse(text); // exact looks at every value
-    if (answer.headers.has('Signalbox-Range')) body.ownPeriod = true;
-    const notice = withoutCaveat(answer.headers.get('Signalbox-Notice'), body.range?.caveat);
-    return notice ? { ...body, notice } : body;
-  }
-  if (answer.status === 401) location.replace('login.html' + location.hash);
+// getText returns a successful response with its text, or throws the node's reason.
+export async function getText(path, options) {
+  const { response, text } = await request(filtered(path), options);
+  if (response.ok) return { response, text };
+
+  if (response.status === 401) location.replace('login.html' + location.hash);
   let reason = text.slice(0, 300);
   try { reason = JSON.parse(text).error; } catch { /* a proxy does not answer in JSON */ }
-  throw Object.assign(new Error(reason || 'HTTP status ' + answer.status),
-    { refused: answer.status < 500, status: answer.status }); // refused: the node works, and says no
+  throw Object.assign(new Error(reason || 'HTTP status ' + response.status),
+    { refused: response.status < 500, status: response.status }); // refused: the node works, and says no
+}
+
+export async function get(path, options) {
+  const { response, text } = await getText(path, options);
+  const hasLongNumbers = /\d{16}|"type":"[^"]*decimal/.test(text);
+  const body = hasLongNumbers ? JSON.parse(text, exact) : JSON.parse(text); // exact looks at every value
+  if (response.headers.has('Signalbox-Range')) body.ownPeriod = true;
+  const notice = withoutCaveat(response.headers.get('Signalbox-Notice'), body.range?.caveat);
+  return notice ? { ...body, notice } : body;
 }
 
 // withoutCaveat removes from the notices, which commas separate, the one that belongs in a panel's details.
 const withoutCaveat = (notices, caveat) => (caveat ? notices?.replace(', ' + caveat, '').replace(caveat, '').replace(/^, /, '') : notices);
 
-// exact keeps the digits of integers that a JavaScript number cannot hold.
+// exact keeps the digits of integers and decimals that a JavaScript number cannot hold. Such a number becomes a string.
 function exact(_, value, context) {
-  return Number.isInteger(value) && !Number.isSafeInteger(value) ? context?.source ?? value : value;
+  const source = typeof value === 'number' && context?.source;
+  if (!source || source.length < 16 || /e/i.test(source)) return value;
+
+  const digits = source.replace(/(\.\d*[1-9])0+$|\.0+$/, '$1');
+  const isHeld = Math.abs(value) <= Number.MAX_SAFE_INTEGER && (String(value) === digits || plainDigits(value) === digits);
+  return isHeld ? value : source;
 }
+
+const plainDigits = (n) => n.toLocaleString('en', { useGrouping: false, maximumSignificantDigits: 21 });
 
 // query answers {index, columns: [{name, type}], rows: [[…]]}. The answer may be a second old: all viewers share it.
 export const query = (sql) => queryAged(sql, 1);
@@ -41,6 +54,8 @@ export const fleetAge = (agents) => Math.min(60, Math.max(1, Math.round(agents /
 export const queryNow = (sql) => get('v1/query?describe=true', { method: 'POST', body: sql });
 
 export const csvLink = (sql) => filtered('v1/query?format=sheet&q=' + encodeURIComponent(sql));
+
+export const post = (path, body) => get(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
 
 // quoteName and quoteText write names and values into SQL: they are data, whatever they contain.
 export const quoteName = (name) => '`' + name.replaceAll('`', '``') + '`';

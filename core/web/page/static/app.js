@@ -3,22 +3,22 @@ import { alertHistoryPage } from './alerthistory.js';
 import { alertRulesPage } from './alertrules.js';
 import { alertsPage } from './alerts.js';
 import { get, tablesIn } from './api.js';
+import { listen, lossCount, noteDrawn, noteFailure, STALE_AFTER, stopListening } from './connection.js';
 import { consolePage } from './console.js';
 import { h, morph } from './dom.js';
 import { fleetPage } from './fleet.js';
-import { inUTC, showUTC, time } from './format.js';
+import { inUTC, showUTC } from './format.js';
 import { keyPage } from './key.js';
-import { allTemplates, readTemplates } from './look.js';
+import { allTemplates, findTemplate, readTemplates } from './look.js';
 import { overview } from './overview.js';
-import { isDark, systemIsDark } from './parts.js';
+import { isDark, noteTables, systemIsDark } from './parts.js';
 import { pipelinePage } from './pipeline.js';
-import { currentRange, keepRange, setDefaultRange } from './range.js';
+import { checkRange, currentRange, keepRange, setDefaultRange } from './range.js';
 import { tableList, tablePage } from './table.js';
 import { showFilters } from './filterbar.js';
 import { grant, loadRole } from './session.js';
 
 const main = document.getElementById('main');
-const connection = document.getElementById('connection');
 
 // pages by the first word of the address: #/table/bus_now?by=passengers
 const pages = { '': overview, page: overview, tables: tableList, table: tablePage, key: keyPage, alerts: alertsPage,
@@ -38,7 +38,7 @@ function route() {
 const notFound = async () => h('div', { class: 'page wide' }, h('h1', null, 'Page not found'), h('p', null, h('a', { href: '#/' }, 'Back to overview')));
 
 let drawn = ''; // the page that is shown, without its options
-let answered = new Date(); // when the node gave the last page
+let drawnFrom = 0; // when the drawing began that is shown
 
 // chooseDefaultRange suits the windows that a dashboard charts: daily totals need more than an hour.
 function chooseDefaultRange(dashboard, tables) {
@@ -53,7 +53,7 @@ const showsPast = (view) => currentRange().past && !currentRange().instants && v
 
 // followRole takes from a user with a scope the views of the whole cluster, and polls instead of listening.
 function followRole() {
-  if (!grant()) return listen();
+  if (!grant()) return listen(eventHandlers);
   for (const name of ['fleet', 'pipeline', 'alerts/rules']) {
     delete pages[name];
     document.querySelector(`header nav a[href^="#/${name}"]`)?.remove();
@@ -61,40 +61,57 @@ function followRole() {
   return undefined;
 }
 
+// load returns the content of the page that the address names.
+async function load({ page, rest, options }) {
+  await Promise.all([loadRole(), readTemplates()]);
+  const dashboard = (page === 'page' && findTemplate(rest)) || allTemplates()[0];
+  const [tables] = await Promise.all([get('v1/tables?age=10'), showFilters(dashboard)]);
+  followRole();
+  noteTables(tables);
+  chooseDefaultRange(dashboard, tables);
+  checkRange();
+
+  const next = await (pages[page + '/' + rest] ?? pages[page] ?? notFound)(rest, options);
+  for (const a of next.querySelectorAll('a[href^="#/"]')) a.setAttribute('href', keepRange(a.getAttribute('href')));
+  return next;
+}
+
+const errorPage = (title, error) => h('div', { class: 'page wide' }, h('h1', null, title || 'Signalbox'),
+  h('p', { class: 'card bad', role: 'alert' }, error.message), h('p', null, h('a', { href: '#/' }, 'Back to overview')));
+
+// draw shows the page of an address. It reports whether the node has answered.
 async function draw(address) {
-  const { page, rest, options } = route();
-  const same = drawn === page + '/' + rest;
+  const where = route();
+  const { page, rest } = where;
+  const begun = Date.now();
+  const losses = lossCount();
   const ended = currentRange().past;
-  let next;
-  try {
-    await Promise.all([loadRole(), readTemplates()]);
-    followRole();
-    const dashboard = allTemplates().find((t) => page === 'page' && t.title === rest) ?? allTemplates()[0];
-    const [tables] = await Promise.all([get('v1/tables?age=10'), showFilters(dashboard)]);
-    chooseDefaultRange(dashboard, tables);
-    next = await (pages[page + '/' + rest] ?? pages[page] ?? notFound)(rest, options);
-    for (const a of next.querySelectorAll('a[href^="#/"]')) a.setAttribute('href', keepRange(a.getAttribute('href')));
-    answered = new Date();
-    if (showsPast(next)) say('Paused', 'warn', 'A past time range is not refreshed');
-    else say('● ' + time(answered.toISOString()), '', 'Live: time of the last update');
-  } catch (error) {
-    if (!error.refused) say('no response since ' + time(answered.toISOString()), 'bad', error.message);
-    if (same && !error.refused) return; // old numbers are better than none, and the line above says that they are old
-    next = h('div', { class: 'page wide' }, h('h1', null, rest || 'Signalbox'), h('p', { class: 'card bad', role: 'alert' }, error.message));
-  }
-  if (address !== location.hash) return; // somebody has gone on
+  let failure;
+  const next = await load(where).catch((error) => {
+    failure = error.refused ? undefined : error;
+    return errorPage(rest, error);
+  });
+  if (address !== location.hash || begun < drawnFrom) return true; // somebody has gone on, or a later drawing was faster
+
+  const isAnswered = !failure && losses === lossCount();
+  if (failure) noteFailure(failure);
+  if (!isAnswered && address === shown) return false; // old numbers are better than none, and the banner says that they are old
+
+  const same = drawn === page + '/' + rest;
   main.removeAttribute('aria-busy');
+  main.dataset.address = address;
   if (same && main.firstChild && !once.has(page)) morph(main.firstChild, next); else main.replaceChildren(next);
   if (!same) scrollTo(0, history.state?.y ?? 0);
   if (once.has(page)) main.querySelector('[data-focus]')?.focus({ preventScroll: true });
   drawn = page + '/' + rest;
+  drawnFrom = begun;
   shown = address;
-  frozen = once.has(page) || (ended && showsPast(main));
-  document.title = (rest || page ? (rest || page) + ' · ' : '') + 'Signalbox';
-}
+  document.title = [(page === 'page' && findTemplate(rest)?.title) || rest || page, 'Signalbox'].filter((text) => text).join(' · ');
 
-function say(text, tone, title) {
-  Object.assign(connection, { textContent: text, className: tone, title });
+  frozen = isAnswered && (once.has(page) || (ended && showsPast(main)));
+  const whyPaused = once.has(page) ? 'A query runs only when you ask' : showsPast(main) ? 'A past time range is not refreshed' : '';
+  if (isAnswered) noteDrawn(begun, whyPaused);
+  return isAnswered;
 }
 
 // showWhere marks the page in the list of pages.
@@ -110,13 +127,14 @@ function showWhere() {
 // Drawing follows the events of the node: at most every PACE ms, ALERT ms after an alert, and every IDLE ms when nothing happens.
 const PACE = 2000;
 const ALERT = 1000; // answers may be as old as that, because viewers share them
-const IDLE = 10000;
+const IDLE = STALE_AFTER / 2;
 const RETRY = 200; // while the page is being drawn
 let last = 0; // when drawing began
 let due = Infinity; // when it begins again
 let busy = null; // the address that is being drawn
 let shown = null; // the address that is shown
 let frozen = false; // it is not polled
+let forced = false; // it is drawn again even if it is frozen
 let timer = 0;
 
 // soon draws after wait ms, or earlier when that was said before.
@@ -130,27 +148,26 @@ function soon(wait) {
 async function refresh() {
   const address = location.hash;
   due = Infinity;
-  if (document.hidden || (frozen && address === shown)) return undefined;
-  if (busy === address) return soon(RETRY);
-  last = Date.now();
+  if (document.hidden || (frozen && address === shown && !forced)) return undefined;
+
+  // A drawing that hangs does not hold up the next one for long. The first request of that one finds out whether the node answers.
+  if (busy === address && (once.has(route().page) || Date.now() - last < STALE_AFTER)) return soon(RETRY);
+  const begun = Date.now();
+  last = begun;
   busy = address;
-  await draw(address);
-  if (busy === address) busy = null;
-  return soon(grant() ? PACE : IDLE);
+  forced = false;
+  soon(STALE_AFTER);
+
+  const isAnswered = await draw(address);
+  if (last === begun) busy = null;
+  return soon(Math.max(0, begun + (grant() || !isAnswered ? PACE : IDLE) - Date.now()));
 }
 
-let events = null;
+const refreshSoon = () => soon(Math.max(0, last + PACE - Date.now()));
+const eventHandlers = { change: refreshSoon, reload: refreshSoon, error: refreshSoon, alert: () => soon(ALERT) };
 
-// listen follows the node while somebody looks. A browser has six connections to a node without TLS, for all its tabs together.
-function listen() {
-  if (events || document.hidden) return;
-  events = new EventSource('v1/events');
-  events.addEventListener('change', () => soon(Math.max(0, last + PACE - Date.now())));
-  events.addEventListener('alert', () => soon(ALERT));
-}
 document.addEventListener('visibilitychange', () => {
-  events?.close();
-  events = null;
+  stopListening();
   soon(0);
 });
 addEventListener('redraw', drawAgain); // somebody did something
@@ -163,7 +180,7 @@ addEventListener('hashchange', () => {
   soon(0);
 });
 history.scrollRestoration = 'manual';
-addEventListener('scrollend', () => history.replaceState({ y: scrollY }, ''));
+addEventListener('scrollend', () => history.replaceState({ ...history.state, y: scrollY }, ''));
 
 const zone = document.getElementById('zone');
 const theme = document.getElementById('theme');
@@ -180,7 +197,7 @@ function showSwitches() {
 // drawAgain also draws what is drawn once.
 function drawAgain() {
   showSwitches();
-  shown = null;
+  forced = true;
   soon(0);
 }
 

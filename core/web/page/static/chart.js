@@ -34,6 +34,20 @@ const WIDTH_STEP = 100; // pixels; viewers with similar screens share a response
 
 const COLORS = Array.from({ length: MAX_SERIES }, (_, i) => 'color' + i);
 
+/** @type {Map<string, string>} The colour that each series got first, so that a device looks alike in all charts. */
+const usualColors = new Map();
+
+/** @type {(names: string[]) => string[]} Gives each name its usual colour, unless an earlier one has that. */
+function colorsFor(names) {
+  const colors = names.map((name) => usualColors.get(name)).map((c, i, all) => (all.indexOf(c) === i ? c : undefined));
+  const free = COLORS.filter((c) => !colors.includes(c));
+  return names.map((name, i) => {
+    const color = colors[i] ?? free.shift();
+    if (!usualColors.has(name)) usualColors.set(name, color);
+    return color;
+  });
+}
+
 let charts = 0;
 
 class Chart extends HTMLElement {
@@ -47,6 +61,7 @@ class Chart extends HTMLElement {
   #resize = new ResizeObserver(() => this.clientWidth !== this.#width && this.#load());
 
   connectedCallback() {
+    this.#selected = history.state?.series?.[this.spec.sql] ?? [];
     this.replaceChildren(h('div', null, this.#heading({}), this.#placeholder('Loading…')));
     this.#resize.observe(this);
   }
@@ -90,14 +105,22 @@ class Chart extends HTMLElement {
   async #load() {
     const load = ++this.#loads;
     const request = JSON.stringify([this.spec.sql, panelParams(this.spec.panel), chosenFilters(), this.#selected]);
+    this.#rememberSelection();
     this.#width = this.clientWidth;
     this.ariaBusy = String(request !== this.#shown);
     const content = await this.#content()
-      .catch((error) => (error.name === 'AbortError' ? null : [this.#heading({}), failure(error)]));
+      .catch((error) => (error.name === 'AbortError' || error.unanswered ? null : [this.#heading({}), failure(error)]));
     if (!content || load !== this.#loads) return;
     this.#shown = request;
     this.ariaBusy = 'false';
     morph(this.firstChild, h('div', null, content));
+  }
+
+  /** The browser keeps the state of a history entry through a reload. */
+  #rememberSelection() {
+    const series = history.state?.series ?? {};
+    if (String(series[this.spec.sql] ?? []) === String(this.#selected)) return;
+    history.replaceState({ ...history.state, series: { ...series, [this.spec.sql]: this.#selected } }, '');
   }
 
   async #content() {
@@ -106,7 +129,9 @@ class Chart extends HTMLElement {
     const singlePoints = Boolean(scatter) && data.omitted_series > 0 && data.rows <= data.omitted_series + MAX_SERIES;
     if (singlePoints) data = await this.#fetch(scatter);
     const side = (/** @type {Series} */ s) => Number(rightColumns(this.spec.panel).includes(s.column));
-    const listed = data.series.toSorted((a, b) => side(a) - side(b)).map((s, i) => this.#styled(s, COLORS[i]));
+    const sorted = data.series.toSorted((a, b) => side(a) - side(b));
+    const colors = colorsFor(sorted.map((s) => s.name));
+    const listed = sorted.map((s, i) => this.#styled(s, colors[i]));
     const selected = this.#selected;
     const drawn = () => listed.filter((s) => selected.length === 0 || selected.includes(s.name));
     if (selected.some((name) => !listed.some((s) => s.name === name))) {
@@ -178,7 +203,8 @@ class Chart extends HTMLElement {
       type: 'button', title: s.name, 'aria-pressed': String(selected.includes(s.name)), onclick: () => toggle(s.name),
     }, h('i', { class: s.color }), h('span', null, s.title + (s.right ? ' (right)' : '')));
     return h('div', { class: 'legend', role: 'group', 'aria-label': 'Series of ' + this.spec.title },
-      hasValues ? legendTable(listed, statistics, button) : h('span', null, listed.map(button)),
+      hasValues ? legendTable(listed, statistics, { data, end: currentRange(this.spec.panel.range).end, button })
+        : h('span', null, listed.map(button)),
       data.omitted_series > 0 && [
         h('input',
           { list: this.#listID, placeholder: 'Other series…', 'aria-label': 'Select another series', onchange }),

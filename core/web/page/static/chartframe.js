@@ -21,6 +21,8 @@ import { timeTicks } from './ticks.js';
 export const LETTER = 7; // approximate width in pixels
 export const TOP = 10;
 const DAY = 86400000;
+const LINE = 13; // pixels of a row of labels
+const MAX_LABEL_ROWS = 4;
 
 /** @type {(text: string, letters: number) => string} */
 export const clip = (text, letters) => (text.length > letters ? text.slice(0, letters - 1) + '…' : text);
@@ -53,6 +55,8 @@ export class Frame {
     this.span = data.bars ? 1 : ['bars', 'heatmap'].includes(data.type) ? this.#narrowest(times) : 0;
     this.left = 0;
     this.right = options.width - 8;
+    /** The names of categories take turns in so many rows, if they do not fit side by side. */
+    this.labelRows = data.bars ? this.#labelRows(options.width - 80) : 1;
     this.bottom = options.height - 24;
     const [first, last] = [this.positions[0], this.positions.at(-1)];
     this.end = data.bars ? data.categories.length - 0.5 : Math.max(this.extent(last)[1], ...times);
@@ -111,13 +115,29 @@ export class Frame {
 
   /** @param {any[]} content */
   svg(...content) {
-    return h('svg', { viewBox: `0 0 ${this.options.width} ${this.bottom + 24}`, 'aria-hidden': 'true' }, content);
+    return h('svg', { viewBox: `0 0 ${this.options.width} ${this.bottom + 24 + LINE * (this.labelRows - 1)}`, 'aria-hidden': 'true' }, content);
   }
 
   xLabels() {
     return (this.data.bars ? this.#categoryTicks() : this.#timeTicks())
-      .filter((t) => this.x(t.at) + (t.text.length * LETTER) / 2 <= this.options.width)
-      .map((t) => h('text', { x: this.x(t.at), y: this.bottom + 18, 'text-anchor': 'middle' }, t.text));
+      .filter((t) => this.data.bars || this.x(t.at) <= this.#rightmost(t.text))
+      .map((t, i) => h('text', { x: Math.min(this.x(t.at), this.#rightmost(t.text)), y: this.bottom + 18 + LINE * (i % this.labelRows),
+        'text-anchor': 'middle' }, t.text));
+  }
+
+  /** @param {string} text How far right its middle may be. */
+  #rightmost(text) { return this.options.width - (text.length * LETTER) / 2; }
+
+  /** @param {number} room The pixels of one category. Returns the labels, and over how many categories each reaches. */
+  #categoryNames(room) {
+    const names = this.data.categories.map((name) => clip(name, Math.max(10, Math.floor(room / LETTER) - 1)));
+    return { names, reach: Math.ceil(((Math.max(...names.map((name) => name.length)) + 1) * LETTER) / room) };
+  }
+
+  /** @param {number} width Of the x axis, roughly. */
+  #labelRows(width) {
+    const { reach } = this.#categoryNames(width / this.data.categories.length);
+    return reach <= MAX_LABEL_ROWS ? reach : 1;
   }
 
   #timeTicks() {
@@ -137,9 +157,8 @@ export class Frame {
   }
 
   #categoryTicks() {
-    const room = this.x(1) - this.x(0);
-    const names = this.data.categories.map((name) => clip(name, Math.max(10, Math.floor(room / LETTER) - 1)));
-    const every = Math.ceil(((Math.max(...names.map((name) => name.length)) + 1) * LETTER) / room);
+    const { names, reach } = this.#categoryNames(this.x(1) - this.x(0));
+    const every = Math.ceil(reach / this.labelRows);
     return names.map((text, at) => ({ at, text })).filter(({ at }) => at % every === 0);
   }
 }

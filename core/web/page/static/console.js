@@ -1,9 +1,10 @@
 // The SQL console: a query, its rows, and the queries that this browser asked before.
-import { csvLink, get, queryNow, tablesIn } from './api.js';
+import { get, getText, queryNow, tablesIn } from './api.js';
 import { chart } from './chart.js';
-import { h } from './dom.js';
+import { h, showMessage } from './dom.js';
+import { nothingDeclared } from './empty.js';
 import { isNumber, isTime, number, plural } from './format.js';
-import { card, grid, keyNames, rowsThatFit } from './parts.js';
+import { card, exactly, grid, rowsThatFit } from './parts.js';
 import { keepRange } from './range.js';
 
 const MAX_REMEMBERED = 20; // queries
@@ -11,11 +12,26 @@ const MAX_REMEMBERED = 20; // queries
 const asked = () => JSON.parse(localStorage.getItem('queries') ?? '[]');
 const link = (sql) => '#/sql?' + new URLSearchParams({ q: sql });
 
+// The draft is what was typed and not yet run: {text, caret, over}. over is the query of the address at that time.
+const draft = () => JSON.parse(sessionStorage.getItem('draft') ?? 'null');
+const keepDraft = (field, over) => sessionStorage.setItem('draft', JSON.stringify({ text: field.value, caret: field.selectionEnd, over }));
+
+// draftOver returns the draft for the editor. If a link has opened another query, the draft moves to the recent queries.
+function draftOver(sql) {
+  const typed = draft();
+  if (!typed || !sql || typed.over === sql) return typed;
+
+  if (typed.text.trim()) remember(typed.text.trim());
+  sessionStorage.removeItem('draft');
+  return null;
+}
+
 export async function consolePage(_, options) {
   const sql = options.get('q') ?? '';
-  const [tables, functions] = await Promise.all([get('v1/tables?age=10'), functionNames()]);
-  const answer = sql ? await rowsOf(sql, tables) : null;
-  return h('div', { class: 'page wide' }, h('h1', null, 'SQL'), h('section', { class: 'card' }, editor(sql, tables, functions), names(tables)), answer, history(sql));
+  const [tables, functions] = await Promise.all([get('v1/tables?age=1'), functionNames()]);
+  const answer = sql ? await rowsOf(sql) : null;
+  return h('div', { class: 'page wide' }, h('h1', null, 'SQL'),
+    h('section', { class: 'card' }, editor(sql, tables, functions), tables.length > 0 ? names(tables) : nothingDeclared()), answer, history(sql));
 }
 
 const words = 'SELECT FROM WHERE GROUP BY ORDER BY LIMIT JOIN LEFT JOIN USING HAVING INTERVAL TIMESTAMP count( sum( avg( min( max( max_by( date_trunc( now()'.split(/ (?!BY|JOIN)/);
@@ -26,15 +42,18 @@ const functionNames = () => queryNow('SHOW FUNCTIONS').then(({ rows }) => rows.m
 
 // completion offers names that begin like the word before the cursor; Tab takes the first, Escape none.
 function completion(tables, functions) {
-  const known = [...new Set([...tables.filter((t) => t.kind !== 'stream').flatMap((t) => [t.name, ...t.columns.map((c) => c.name)]), ...functions, ...words])];
+  const namesOf = (all) => [...new Set([...all.flatMap((t) => [t.name, ...t.columns.map((c) => c.name)]), ...functions, ...words])];
+  let known = namesOf(tables);
   const list = h('p', { class: 'names', 'aria-label': 'Completions', role: 'group' });
   const begun = (field) => field.value.slice(0, field.selectionStart).match(/[\w$]+$/)?.[0] ?? '';
   const take = (field, name) => {
     field.setRangeText(name, field.selectionStart - begun(field).length, field.selectionStart, 'end');
     field.focus();
+    field.dispatchEvent(new Event('input'));
     list.replaceChildren();
   };
   return { list,
+    learn: (all) => { known = namesOf(all); },
     look: (field) => {
       const start = begun(field).toLowerCase();
       const fits = start ? known.filter((name) => name.toLowerCase().startsWith(start) && name.toLowerCase() !== start).slice(0, MAX_HINTS) : [];
@@ -48,25 +67,50 @@ function completion(tables, functions) {
     } };
 }
 
-function editor(sql, tables, functions) {
-  const hints = completion(tables, functions);
-  const run = (event) => {
-    event.preventDefault();
-    const text = event.currentTarget.elements.q.value.trim();
-    if (text) location.hash = keepRange(link(text)) + '&at=' + Date.now().toString(36); // the same query again is another address
-  };
-  const shortcut = (event) => {
-    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.form.requestSubmit();
-    hints.key(event);
-  };
-  return h('form', { class: 'console', onsubmit: run },
-    h('textarea', { name: 'q', id: 'sql', rows: Math.min(14, Math.max(4, sql.split('\n').length + 1)), spellcheck: 'false', 'data-focus': true, 'aria-label': 'SQL query',
-      placeholder: 'SELECT …, SHOW TABLES, DESCRIBE table', onkeydown: shortcut, oninput: (event) => hints.look(event.currentTarget) }, sql),
-    h('div', { class: 'tools' }, h('button', { class: 'main' }, 'Run'), hints.list, h('small', null, 'Ctrl + Enter runs the query, Tab completes a name. Queries are read-only.'),
-      sql ? h('a', { class: 'button', href: csvLink(sql), download: 'query.csv' }, 'Download CSV') : null));
+// download saves the result of a query, or says why there is none.
+async function download(sql) {
+  try {
+    const { text } = await getText('v1/query?format=sheet', { method: 'POST', body: sql });
+    const href = URL.createObjectURL(new Blob(['\ufeff', text], { type: 'text/csv' })); // reading the text has removed the mark
+    h('a', { href, download: 'query.csv' }).click();
+    setTimeout(() => URL.revokeObjectURL(href), 60000);
+  } catch (error) {
+    showMessage('Nothing was downloaded', error.message, 'failure');
+  }
 }
 
-async function rowsOf(sql, tables) {
+function editor(sql, tables, functions) {
+  const hints = completion(tables, functions);
+  const { text = sql, caret = text.length } = draftOver(sql) ?? {};
+  const run = (event) => {
+    event.preventDefault();
+    const typed = field.value.trim();
+    if (!typed) return;
+    keepDraft(field, typed); // what is typed while the query runs belongs to it
+    location.hash = keepRange(link(typed)) + '&at=' + Date.now().toString(36); // the same query again is another address
+  };
+  const onkeydown = (event) => {
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) field.form.requestSubmit();
+    hints.key(event);
+  };
+  const oninput = () => {
+    keepDraft(field, new URLSearchParams(location.hash.split('?')[1]).get('q') ?? '');
+    hints.look(field);
+  };
+  const onfocus = () => get('v1/tables?age=1').then((all) => { // somebody may have declared a table meanwhile
+    hints.learn(all);
+    document.querySelector('details.names > div')?.replaceChildren(...nameButtons(all));
+  }, () => {});
+
+  const field = h('textarea', { name: 'q', id: 'sql', rows: Math.min(14, Math.max(4, text.split('\n').length + 1)), spellcheck: 'false',
+    'data-focus': true, 'aria-label': 'SQL query', placeholder: 'SELECT …, SHOW TABLES, DESCRIBE table', onkeydown, oninput, onfocus }, text);
+  field.setSelectionRange(caret, caret);
+  return h('form', { class: 'console', onsubmit: run }, field,
+    h('div', { class: 'tools' }, h('button', { class: 'main' }, 'Run'), hints.list, h('small', null, 'Ctrl + Enter runs the query, Tab completes a name. Queries are read-only.'),
+      h('button', { type: 'button', class: 'button', onclick: () => field.value.trim() && download(field.value) }, 'Download CSV')));
+}
+
+async function rowsOf(sql) {
   const begun = performance.now();
   let answer;
   try {
@@ -76,27 +120,29 @@ async function rowsOf(sql, tables) {
   }
   const took = Math.round(performance.now() - begun);
   remember(sql);
-  const keys = keyNames(tables);
   const { columns, rows } = answer;
   const most = rowsThatFit(columns);
-  const hasAxis = columns.some((c) => isTime(c.type)) || (columns.length > 1 && /\bGROUP\s+BY\b/i.test(sql));
+  const timeAt = columns.findIndex((c) => isTime(c.type));
+  const hasAxis = timeAt >= 0 ? rows.some((row) => row[timeAt] !== null) : columns.length > 1 && /\bGROUP\s+BY\b/i.test(sql);
   const drawable = rows.length > 1 && hasAxis && columns.some((c) => isNumber(c.type));
   return [drawable ? card('Chart', '', chart(sql, 'Query result', { unbounded: true })) : null,
     card(plural(rows.length, 'row'), 'in ' + took + ' ms, as of log index ' + number(answer.index) + (rows.length > most ? '; the first ' + most + ' are shown' : ''),
       answer.notice ? h('p', { class: 'warn' }, 'Note: ' + answer.notice) : null,
-      grid('sql-rows', 'Rows', columns.map((c) => ({ ...c, head: c.name, from: tablesIn(sql), key: keys.has(c.name) })), rows.slice(0, most)))];
+      grid('sql-rows', 'Rows', exactly(columns.map((c) => ({ ...c, head: c.name, from: tablesIn(sql) }))), rows.slice(0, most)))];
 }
 
 // names puts what can be asked under the fingers: a press writes it where the cursor is.
-function names(tables) {
+const names = (tables) => h('details', { class: 'names' }, h('summary', null, 'Tables and columns'), h('div', null, nameButtons(tables)));
+
+function nameButtons(tables) {
   const insert = (text) => () => {
     const field = document.getElementById('sql');
     field.setRangeText(field.value ? text : 'SELECT * FROM ' + text + ' LIMIT 100', field.selectionStart, field.selectionEnd, 'end');
     field.focus();
+    field.dispatchEvent(new Event('input'));
   };
-  return h('details', { class: 'names' }, h('summary', null, 'Tables and columns'), tables.filter((t) => t.kind !== 'stream').map((t) =>
-    h('p', null, h('button', { type: 'button', onclick: insert(t.name) }, h('strong', null, t.name)),
-      t.columns.map((c) => h('button', { type: 'button', title: c.type, onclick: insert(c.name) }, c.name)))));
+  return tables.map((t) => h('p', null, h('button', { type: 'button', onclick: insert(t.name) }, h('strong', null, t.name)),
+    t.columns.map((c) => h('button', { type: 'button', title: c.type, onclick: insert(c.name) }, c.name))));
 }
 
 function remember(sql) {

@@ -14,7 +14,7 @@ export function h(tag, attributes, ...children) {
 
 const drawn = new Set(['svg', 'g', 'rect', 'path', 'image', 'text']);
 const handlers = ['onclick', 'oninput', 'onchange', 'onsubmit', 'onkeydown', 'onpointerdown', 'onpointermove', 'onpointerup', 'onwheel',
-  'onpointerleave', 'onpointercancel', 'onblur'];
+  'onpointerleave', 'onpointercancel', 'onblur', 'onfocus'];
 
 // morph makes an element equal to another one and touches only what differs: focus, selection, scroll position and
 // what somebody is typing stay while the numbers change.
@@ -47,8 +47,22 @@ export function morph(old, next) {
 /** @type {(attributes: object, ...content: any[]) => HTMLDialogElement} It is removed when it closes. */
 export function showDialog(attributes, ...content) {
   const dialog = h('dialog', { closedby: 'any', ...attributes }, content);
+  dialog.addEventListener('input', () => dialog.setAttribute('closedby', 'closerequest')); // a stray click loses no text
   dialog.addEventListener('close', () => dialog.remove());
   document.body.append(dialog);
   dialog.showModal();
   return dialog;
 }
+
+/** @type {(title: string, text: string, tone?: string) => void} */
+export function showMessage(title, text, tone) {
+  showDialog({ 'aria-label': title }, h('h2', null, title), h('p', { class: tone, role: 'status' }, text),
+    h('form', { method: 'dialog' }, h('button', null, 'Close')));
+}
+
+// After the first click of a double click, another row or a new dialog may be under the pointer. Its button must not act.
+addEventListener('click', (event) => {
+  if (event.detail < 2 || !event.target.closest?.('td button, dialog button')) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, true);

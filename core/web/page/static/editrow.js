@@ -1,7 +1,6 @@
 // @ts-check
 // Editing the rows of an editable table: the buttons of its grid, and the dialog for one row.
-import { post } from './actions.js';
-import { queryNow, quoteName, quoteText } from './api.js';
+import { post, queryNow, quoteName, quoteText } from './api.js';
 import { h, showDialog } from './dom.js';
 import { dateAndTime, instant, isNumber, isTime, label, zoneName } from './format.js';
 import { lookOf, titleOf } from './look.js';
@@ -47,13 +46,21 @@ export const addButton = (t) => (mayEdit(t)
   ? h('button', { type: 'button', class: 'more', 'aria-haspopup': 'dialog', onclick: () => openEditor(t) }, 'Add row')
   : null);
 
+/** @type {(t: Table, values: Values) => string} The condition for rows that have these values. */
+const having = (t, values) => t.columns.filter((c) => c.name in values)
+  .map((c) => `${quoteName(c.name)} <=> ${values[c.name] === null ? 'NULL' : `try_cast(${quoteText(values[c.name])} AS ${c.type})`}`)
+  .join(' AND ');
+
+/** @type {(t: Table, edit: {key: Values, set?: Values, delete?: boolean}) => Promise<boolean>} Whether the table is as it would leave it. */
+async function hasTakenEffect(t, edit) {
+  const { rows } = await queryNow(`SELECT 1 FROM ${quoteName(t.name)} WHERE ${having(t, { ...edit.set, ...edit.key })}`);
+  return rows.length === (edit.delete ? 0 : 1);
+}
+
 /** @type {(t: Table, key: Values) => Promise<Values>} As strings, because a JavaScript number would lose digits. */
 async function loadRow(t, key) {
   const texts = t.columns.map((c) => `CAST(${quoteName(c.name)} AS STRING)`);
-  const conditions = t.columns.filter((c) => t.key.includes(c.name))
-    .map((c) => `${quoteName(c.name)} = CAST(${quoteText(key[c.name])} AS ${c.type})`);
-  const { rows: [row] } =
-    await queryNow(`SELECT ${texts.join(', ')} FROM ${quoteName(t.name)} WHERE ${conditions.join(' AND ')}`);
+  const { rows: [row] } = await queryNow(`SELECT ${texts.join(', ')} FROM ${quoteName(t.name)} WHERE ${having(t, key)}`);
   if (!row) throw new Error('This row has been deleted.');
   return Object.fromEntries(t.columns.map((c, i) => [c.name, row[i]]));
 }
@@ -75,10 +82,19 @@ function control(c, text, fixed) {
   return h('input', { ...common, type: 'datetime-local', step: 1, value: shown });
 }
 
-/** @type {(t: Table, c: Column, old?: Values) => {name: string, element: Element, change: () => [string, ?string][]}} */
-function field(t, c, old) {
+/**
+ * @typedef {object} Field
+ * @property {string} name
+ * @property {Element} element
+ * @property {() => [string, ?string][]} change The column with its new value, if it has one.
+ * @property {() => string | undefined} draft What the user has typed, if anything.
+ */
+
+/** @type {(t: Table, c: Column, old?: Values, draft?: string) => Field} */
+function field(t, c, old, draft) {
   const input = control(c, old?.[c.name] ?? null, Boolean(old) && t.key.includes(c.name));
   const initial = input.value; // an input may show less than the value has, so only what was typed is sent
+  input.value = draft ?? initial;
   const typed = () => {
     const text = input.value.trim();
     if (isTime(c.type)) return instant(text);
@@ -95,11 +111,12 @@ function field(t, c, old) {
     name: c.name,
     element: h('label', null, h('span', null, titleOf(c.name, t.name), ' ', unit ? h('small', null, unit) : null), input),
     change: () => (input.value === initial ? [] : [[c.name, typed() || null]]),
+    draft: () => (input.value === initial ? undefined : input.value),
   };
 }
 
-/** @type {(t: Table, key?: Values) => Promise<void>} Without a key, it adds a row. */
-async function openEditor(t, key) {
+/** @type {(t: Table, key?: Values, drafts?: Values) => Promise<void>} Without a key, it adds a row. Fields begin with their drafts. */
+async function openEditor(t, key, drafts = {}) {
   const note = h('p', { class: 'bad', role: 'status' });
   const form = h('form');
   const dialog = showDialog({ 'aria-labelledby': 'editor', closedby: 'closerequest' },
@@ -117,21 +134,29 @@ async function openEditor(t, key) {
   }
   const reload = button('Load the current row', () => {
     dialog.close();
-    openEditor(t, key);
+    // What the other user has changed is to be seen, so only the other fields keep their drafts.
+    loadRow(t, key).catch(() => old).then((now) =>
+      openEditor(t, key, Object.fromEntries(fields.filter((f) => now[f.name] === old[f.name]).map((f) => [f.name, f.draft()]))));
   });
-  /** @param {object} edit */
-  const send = async (edit) => {
-    form.inert = true;
+
+  let isInDoubt = false; // an earlier attempt got no answer
+  /** @param {object} change */
+  const send = async (change) => {
+    const edit = { table: t.name, key, old, ...change };
+    const controls = [...form.elements].filter((el) => el !== cancel && el.matches('button'));
+    for (const el of controls) el.disabled = true;
     try {
-      await sendEdit({ table: t.name, key, old, ...edit });
+      await sendEdit(edit);
       dialog.close();
     } catch (error) {
-      note.textContent = error.message;
+      isInDoubt ||= Boolean(error.unanswered);
+      if (isInDoubt && await hasTakenEffect(t, edit).catch(() => false)) dialog.close();
+      note.textContent = error.unanswered ? error.message + ', so the row may or may not be saved. Try again.' : error.message;
       if (key && error.status === 409) note.after(reload);
     }
-    form.inert = false;
+    for (const el of controls) el.disabled = false;
   };
-  const fields = t.columns.map((c) => field(t, c, old));
+  const fields = t.columns.map((c) => field(t, c, old, drafts[c.name]));
   /** @type {(inKey: boolean) => Values} */
   const changes = (inKey) =>
     Object.fromEntries(fields.filter((f) => t.key.includes(f.name) === inKey).flatMap((f) => f.change()));
@@ -149,10 +174,11 @@ async function openEditor(t, key) {
     }
   };
 
-  // The confirmation appears elsewhere, and ignores the second click of a double click.
-  const confirmation = h('div', { class: 'tools' },
-    button('Confirm deletion', (event) => event.detail < 2 && send({ delete: true })));
-  const remove = button('Delete', () => form.append(confirmation));
+  const confirmation = h('div', { class: 'tools' }, button('Confirm deletion', () => send({ delete: true })));
+  const remove = button('Delete', () => {
+    form.append(confirmation);
+    confirmation.scrollIntoView({ block: 'nearest' });
+  });
   remove.className = 'apart';
   form.append(h('div', { class: 'fields' }, fields.map((f) => f.element)), note,
     h('div', { class: 'tools' }, h('button', { class: 'main' }, 'Save'), cancel, key && remove));

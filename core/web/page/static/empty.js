@@ -1,5 +1,12 @@
 // Why a table has no rows: an empty table is a question, and this is the answer.
+import { h } from './dom.js';
 import { time } from './format.js';
+import { grant } from './session.js';
+
+// nothingDeclared says how to get the first streams and tables.
+export const nothingDeclared = () => h('p', { class: 'empty' }, grant() ? 'Your scope lists no table.'
+  : ['Declare streams and tables in SQL files, and run ', h('code', null, 'signalbox apply FOLDER'), '. ',
+    h('code', null, 'signalbox discover'), ' writes such files from the messages on your broker.']);
 
 export function whyEmpty(t, tables, status) {
   if (t.restricted) return t.time_series ? 'No rows in this time range.' : 'No rows.';

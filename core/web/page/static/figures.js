@@ -2,13 +2,14 @@
 // The tiles at the top of a dashboard: numbers, gauges and sparklines.
 import { coverageLabel, coverageLines, details, nothing } from './coverage.js';
 import { h } from './dom.js';
-import { cellText, isNumber, number, value } from './format.js';
+import { ago, cellText, isNumber, number, plural, value } from './format.js';
 import { mapped, thresholdsOf, tone } from './look.js';
 import { firstRows, panelParams, queryCurrent, sized, takesRange, throttled } from './panel.js';
 import { formatted, quantity } from './quantity.js';
 import { utcDaysNote } from './range.js';
 import { unfilteredIn } from './filter.js';
-/** @import { ChartData, Panel, Rows, Series } from './types.js' */
+import { latestTablesIn, silentSinceInAnswer, silentDevices } from './silentdevices.js';
+/** @import { ChartData, Panel, Rows, Series, Table } from './types.js' */
 
 const MAX_TILES = 48;
 const SERIES_PER_REQUEST = 8; // as on the node
@@ -109,15 +110,24 @@ function coverage(f, answer) {
   return [covered, utcDays, unfilteredIn(answer), openEnd];
 }
 
-/** @type {(f: Panel, link?: string) => Promise<HTMLElement>} */
-async function tiles(f, link) {
+/** @type {(answer: Rows, tables: Table[]) => Promise<string[]>} A single value may include the last ones of silent devices. */
+const silentNotes = (answer, tables) => Promise.all(latestTablesIn(answer, tables).map(async (t) => {
+  const silent = await silentDevices(t, tables);
+  if (silent.size === 1) return `${JSON.parse([...silent.keys()][0]).join(' ')} silent for ${ago([...silent.values()][0])}`;
+  return silent.size > 0 ? plural(silent.size, 'device') + ' silent' : '';
+}));
+
+/** @type {(f: Panel, tables: Table[], link?: string) => Promise<HTMLElement>} */
+async function tiles(f, tables, link) {
   const answer = await queryCurrent(f.per_row ? { ...f, query: firstRows(f.query, MAX_TILES + 1) } : f);
   const { columns } = answer;
   const rows = f.per_row ? answer.rows.slice(0, MAX_TILES) : [answer.rows[0] ?? []];
   const at = f.per_row ? columns.length - 1 : 0;
   const names = rows.map((row) => (f.per_row ? String(row[0] ?? '–') : f.title));
   const trends = f.sparkline ? await sparklines(f, names) : [];
-  const about = [...coverage(f, answer), f.per_row && answer.rows.length > MAX_TILES && 'first ' + MAX_TILES]
+  const silentSince = f.per_row ? await silentSinceInAnswer(answer, tables) : () => undefined;
+  const silent = f.per_row ? [] : await silentNotes(answer, tables);
+  const about = [...coverage(f, answer), ...silent, f.per_row && answer.rows.length > MAX_TILES && 'first ' + MAX_TILES]
     .filter((text) => text).join(' · ');
   const more = takesRange(f) && details(coverageLines(answer));
   const isCurrent = !takesRange(f) && !answer.all_time;
@@ -128,10 +138,12 @@ async function tiles(f, link) {
     const { text, color } = mapped(f, n);
     const { type } = columns[at];
     const written = (isNumber(type) && formatted(n, f)) || { digits: cellText(n, columns[at]), unit: f.unit };
+    const since = silentSince(row);
     return figure({
-      id: f.per_row ? f.title + ':' + names[i] : f.title, caption: names[i], link, about: f.per_row ? '' : about,
+      id: f.per_row ? f.title + ':' + names[i] : f.title, caption: names[i], link,
+      about: f.per_row ? since && ago(since) + ' ago' : about,
       ...(text === undefined ? { n, type, ...written } : { n: text, type: 'string' }),
-      state: [color ?? tone(f, n, other), isCurrent ? '' : 'ranged'].join(' '),
+      state: [since ? 'old' : color ?? tone(f, n, other), isCurrent ? '' : 'ranged'].join(' '),
       above: f.type === 'gauge' && gauge(f, names[i], n, other), below: [trends[i], !f.per_row && more],
     });
   });
@@ -140,10 +152,10 @@ async function tiles(f, link) {
     all.length > 0 ? h('div', null, all) : h('p', { class: 'empty' }, 'No rows.'), more);
 }
 
-/** @type {(f: Panel) => Promise<Element>} A figure of a dashboard. The SQL console has no range or variables. */
-export function declaredFigure(f) {
+/** @type {(f: Panel, tables: Table[]) => Promise<Element>} A figure of a dashboard. The SQL console has no range or variables. */
+export function declaredFigure(f, tables) {
   const link = f.params || f.extend_last || takesRange(f) ? undefined : '#/sql?' + new URLSearchParams({ q: f.query });
-  return tiles(f, link).catch((error) => h(link ? 'a' : 'div', { class: 'figure', href: link },
+  return tiles(f, tables, link).catch((error) => h(link ? 'a' : 'div', { class: 'figure', href: link },
     h('span', { class: 'caption' }, f.title), h('small', { class: 'bad' }, 'Query failed: ' + error.message)))
     .then((el) => sized(el, f));
 }

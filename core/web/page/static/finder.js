@@ -3,6 +3,7 @@
 import { get, quoteName, quoteText } from './api.js';
 import { h } from './dom.js';
 import { titleOf } from './look.js';
+import { isOnOverview } from './map.js';
 import { failure, queryRange } from './panel.js';
 import { agentLink, keyLink } from './parts.js';
 import { keepRange } from './range.js';
@@ -33,7 +34,8 @@ async function find(text) {
   let matches = [];
   for (const tier of [tiers.latest, tiers.stream, tiers.streaming]) {
     const searches = (tier ?? []).flatMap((t) => t.entity.map(async (column) => (await namesIn(t.name, column, text))
-      .map((name) => ({ name, kind: titleOf(column, t.name), href: keyLink(column, name) }))));
+      .map((name) => ({ name, kind: titleOf(column, t.name), href: keyLink(column, name),
+        onMap: isOnOverview(column, tables) && '#/?' + new URLSearchParams({ show: column + ':' + name }) }))));
     matches = (await Promise.allSettled(searches)).flatMap((s) => (s.status === 'fulfilled' ? s.value : []));
     if (matches.length > 0) break;
   }
@@ -42,7 +44,8 @@ async function find(text) {
   }
   return [...new Map(matches.map((m) => [m.href, m])).values()].sort((a, b) => a.name.length - b.name.length)
     .slice(0, MAX_MATCHES).map((m) =>
-      h('a', { href: keepRange(m.href) }, h('span', null, m.name), h('small', null, m.kind)));
+      h('p', null, h('a', { href: keepRange(m.href) }, h('span', null, m.name), h('small', null, m.kind)),
+        m.onMap && h('a', { href: keepRange(m.onMap), 'aria-label': `Show ${m.name} on the map` }, 'Map')));
 }
 
 let timer = 0;

@@ -32,16 +32,22 @@ const rollout = (effective, desired) => (desired && desired !== effective
  * @property {(value: any, agent: Agent) => Node | string} [show] Not called for NULL.
  */
 
+/** @type {(connected: boolean, a: Agent) => Node | string} Only a connected agent can say. */
+function brokerState(connected, a) {
+  if (!['live', 'backlog'].includes(a.state)) return 'unknown';
+  return connected ? 'up' : h('span', { class: 'bad' }, 'down');
+}
+
 /** @type {Field[]} */
 const fields = [
   { name: 'agent', show: (v) => h('a', { href: agentLink(v) }, v) },
-  { name: 'state', show: (v) => h('span', { class: 'badge ' + tones[v] }, v) },
+  { name: 'state', show: (v, a) => h('span', { class: 'badge ' + (v === 'live' && a.reason ? 'warn' : tones[v]) }, v) },
   { name: 'reason', show: (v) => h('span', { class: 'words', title: v }, v) },
   { name: 'last_message', show: since },
   { name: 'waiting', head: 'Backlog', numeric: true },
   { name: 'spool_percent', head: 'Spool', numeric: true, show: (v) => v + ' %' },
-  { name: 'broker_connected', head: 'Broker', show: (v) => (v ? 'up' : h('span', { class: 'bad' }, 'down')) },
-  { name: 'decode_errors', numeric: true },
+  { name: 'broker_connected', head: 'Broker', show: brokerState },
+  { name: 'decode_errors', head: 'Bad messages and values', numeric: true },
   { name: 'clock_offset_seconds', head: 'Clock offset', numeric: true, show: (v) => number(v) + ' s' },
   { name: 'month_bytes_sent', head: 'Sent this month', numeric: true, show: bytes },
   { name: 'config', head: 'Configuration', show: (v, a) => rollout(v, a.config_desired) },
@@ -72,11 +78,15 @@ let age = 1; // see fleetAge
 /** @type {(sql: string) => Promise<Agent[]>} */
 async function agents(sql) {
   const { columns, rows } = await queryAged(sql, age);
-  return rows.map((row) => Object.fromEntries(columns.map((c, i) => [c.name, row[i]])));
+  return rows.map((row) => Object.fromEntries(columns.map((c, i) => [c.name, row[i]])))
+    .map((a) => (a.decode_errors > 0 && !a.reason ? { ...a, reason: 'cannot decode: ' + a.decode_error } : a));
 }
 
 /** @type {(name: string | undefined, options: URLSearchParams) => Promise<Element>} */
 export const fleetPage = (name, options) => (name ? agentPage(name) : listPage(options));
+
+const noAgents = () => ['No agent has connected yet. Start one beside your broker with ', h('code', null, 'signalbox-edge'),
+  '. For a cluster with TLS, first run ', h('code', null, 'signalbox agents invite NAME'), '.'];
 
 /** @param {URLSearchParams} options */
 async function listPage(options) {
@@ -113,7 +123,7 @@ async function listPage(options) {
       h('button', null, 'Search'), h('a', { class: 'button', href: csvLink(sql), download: 'agents.csv' }, 'CSV')),
     choices('Filter', names.map((name, i) => [label(name || 'all') + ' ' + number(counts[i]), link('show', name), name === filter])
       .filter(([, , chosen], i) => chosen || counts[i] > 0)),
-    list.length > 0 ? grid('fleet', 'Agents', columns, rows) : h('p', { class: 'empty' }, 'No agents found.'),
+    list.length > 0 ? grid('fleet', 'Agents', columns, rows) : h('p', { class: 'empty' }, options.get('q') || filter ? 'No agents found.' : noAgents()),
     total > limit ? h('a', { class: 'button more', href: link('rows', limit + STEP) }, 'Show more of ' + number(total)) : null));
 }
 

@@ -1,4 +1,4 @@
-// Values as people read them. The exact value is always one hover, or one download, away.
+// Values as people read them. Only the panels of a dashboard round, and there the exact value is one hover away.
 import { wallTime } from './calendar.js';
 
 let utc = localStorage.getItem('zone') === 'utc';
@@ -72,13 +72,26 @@ export function number(v, decimals = places([v])) {
   return [whole.replace(/\B(?=(\d{3})+$)/g, ','), ...rest].join('.');
 }
 
+/** @type {(text: string) => ?{sign: string, amounts: string[]}} The days, hours, minutes and seconds of a day-time interval. */
+function intervalParts(text) {
+  const [, sign, digits, first] = text.match(/^INTERVAL '(-?)([\d :.]+)' (DAY|HOUR|MINUTE|SECOND)/) ?? [];
+  if (!first) return null;
+  return { sign, amounts: [...Array(['DAY', 'HOUR', 'MINUTE', 'SECOND'].indexOf(first)).fill('0'), ...digits.split(/[ :]/)] };
+}
+
 /** @type {(text: string) => string} Makes 9 h 58 min of INTERVAL '0 09:58:13.5' DAY TO SECOND. */
 function interval(text) {
-  const [, sign, digits, first] = text.match(/^INTERVAL '(-?)([\d :.]+)' (DAY|HOUR|MINUTE|SECOND)/) ?? [];
-  if (!first) return text;
-  const units = [86400, 3600, 60, 1].slice(['DAY', 'HOUR', 'MINUTE', 'SECOND'].indexOf(first));
-  const seconds = digits.split(/[ :]/).reduce((sum, n, i) => sum + Number(n) * units[i], 0);
+  const { sign, amounts } = intervalParts(text) ?? {};
+  if (!amounts) return text;
+  const seconds = amounts.reduce((sum, n, i) => sum + Number(n) * [86400, 3600, 60, 1][i], 0);
   return sign + (seconds < 10 ? number(seconds) + ' s' : duration(seconds));
+}
+
+/** @type {(text: string) => string} Makes 9 h 58 min 13.5 s of it. */
+function exactInterval(text) {
+  const { sign, amounts } = intervalParts(text) ?? {};
+  if (!amounts) return text;
+  return sign + (amounts.flatMap((n, i) => (Number(n) > 0 ? Number(n) + ' ' + ['d', 'h', 'min', 's'][i] : [])).join(' ') || '0 s');
 }
 
 // value writes a cell of a query's answer.
@@ -110,6 +123,17 @@ export function cellText(v, c, decimals) {
   if (Number.isNaN(ms)) return value(v, c.type, decimals);
   const text = utcText(c.wall_time ? ms : wallTime(ms, c.zone));
   return hasDays(c) ? text.replace(' 00:00:00', '') : text;
+}
+
+/** @type {(v: any, c: import('./types.js').Column) => string} As cellText(), but nothing is rounded, grouped or left out. */
+export function exactText(v, c) {
+  if (v === null || v === undefined) return '–';
+  if (c.type.startsWith('interval')) return exactInterval(String(v));
+  if (isNumber(c.type)) return String(v);
+  if (!isTime(c.type) || Number.isNaN(Date.parse(v))) return value(v, c.type);
+
+  const fraction = v.match(/\.\d*[1-9]/)?.[0] ?? '';
+  return (hasOwnClock(c) ? cellText(v, c) : dateAndTime(Date.parse(v))) + fraction;
 }
 
 // label makes a name of the catalog readable: passengers_max is "Passengers max".

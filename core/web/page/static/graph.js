@@ -2,6 +2,7 @@
 // The graph on the Pipeline tab, and the dialog with the definition of a part.
 import { query, quoteText } from './api.js';
 import { h, showDialog } from './dom.js';
+import { nothingDeclared } from './empty.js';
 import { HEIGHT, WIDTH, layOut } from './graphlayout.js';
 import { lineage, partsOf, percent } from './graphmodel.js';
 import { failure } from './panel.js';
@@ -22,7 +23,7 @@ const rem = (pixels) => pixels / 16 + 'rem';
 export function graphCard(status, tables, jobs, options) {
   const all = partsOf(status, tables, jobs);
   if (all.every((p) => p.kind === 'sink')) {
-    return card('Data flow', '', h('p', { class: 'empty' }, 'No streams or tables are declared yet.'));
+    return card('Data flow', '', nothingDeclared());
   }
   const search = options.get('q') ?? '';
   const parts = lineage(all, search);

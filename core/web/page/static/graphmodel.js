@@ -1,5 +1,6 @@
 // @ts-check
 // The pipeline as a graph: what reads what, with the figures and problems of each part.
+import { problemsOfTable } from './conditions.js';
 import { bytes, number, plural } from './format.js';
 import { BEHIND } from './health.js';
 /** @import { Job, Status, Table } from './types.js' */
@@ -68,11 +69,17 @@ function queryPart(q, status, jobs) {
     const rows = plural(x.rows, 'late row');
     p.problems.push(x.repairing ? ['calm', 'Repair pending: ' + rows] : ['warn', `Missed ${rows}. Run: ${x.command}`]);
   }
-  for (const job of jobs.filter((j) => j.tables.includes(q.name))) {
-    p.problems.push(['calm', `Job ${job.id}: ${job.cause}, ${job.phase}`]);
-  }
+  for (const c of problemsOfTable(q.name, status).filter((x) => x.code !== 'late_rows_missed')) p.problems.push(['warn', c.message]);
+  p.problems.push(...jobs.filter((j) => j.tables.includes(q.name)).map(jobProblem));
   return p;
 }
+
+/** @type {(job: Job) => [tone: string, text: string]} */
+const jobProblem = (job) => ['calm', `Job ${job.id}: ${job.cause}, ${job.phase}` + (job.total > 0 ? `, ${job.percent} %` : '')];
+
+/** @type {(jobs: Job[], tables: Table[]) => Part[]} A new table is not in the catalog until its backfill is done. */
+const comingParts = (jobs, tables) => jobs.flatMap((job) => job.tables.filter((name) => !tables.some((t) => t.name === name))
+  .map((name) => ({ ...part('streaming', name), problems: [jobProblem(job)] })));
 
 /** @type {(k: import('./types.js').Sink, status: Status, queries: Part[]) => Part} */
 function sinkPart(k, status, queries) {
@@ -108,7 +115,7 @@ export function partsOf(status, tables, jobs) {
     return sources.at(-1);
   };
   running.forEach((q, i) => { queries[i].inputs = [...new Set(q.reads ?? [])].map(relation); });
-  return [...sources, ...queries, ...status.sinks.map((k) => sinkPart(k, status, queries))];
+  return [...sources, ...queries, ...comingParts(jobs, tables), ...status.sinks.map((k) => sinkPart(k, status, queries))];
 }
 
 /** @type {(parts: Part[], search: string) => Part[]} The matches, with everything upstream and downstream of them. */

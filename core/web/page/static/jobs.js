@@ -18,7 +18,7 @@ const none = (title, text) =>
 /** @param {Job[]} jobs */
 export function jobsCard(jobs) {
   if (jobs.length === 0) return none('Jobs', 'No backfill, import, refresh or repair is running.');
-  return card('Jobs', '', grid('jobs', 'Jobs', names('job', 'cause', 'tables', 'phase', 'progress', 'node', 'began'),
+  return card('Jobs', 'a job can make several passes over history', grid('jobs', 'Jobs', names('job', 'cause', 'tables', 'phase', 'progress of this pass', 'node', 'began'),
     jobs.map((j) => [j.id, j.cause, words(j.tables), j.phase,
       j.total > 0 ? h('span', { class: 'bar', style: `--share: ${j.percent}%` },
         j.percent + ' % of ' + plural(j.total, 'reading')) : '–',

@@ -5,18 +5,20 @@ import { equals, get, quoteName, quoteText } from './api.js';
 import { overTime } from './chart.js';
 import { h } from './dom.js';
 import { episodeGrid, loadEpisodes } from './episodes.js';
-import { bothTimes, cellText, isNumber, isPlace, isTime, label, shownOf } from './format.js';
+import { ago, bothTimes, cellText, isNumber, isPlace, isTime, label, shownOf } from './format.js';
 import { lookOf, mapped, readBy, titleOf, tone } from './look.js';
 import { trackCard } from './map.js';
 import { download, failure, panel, queryRange, rangeCSV } from './panel.js';
 import {
-  bySeverity, card, choices, isGone, isOld, isOwnTime, keyLink, keyNames, measuresOf, rowLimit, showMore, tableGrid,
+  bySeverity, card, choices, exactly, isOwnTime, keyLink, keyNames, measuresOf, oldSince, rowLimit, showMore, tableGrid,
   remark, tableLink, withOption,
 } from './parts.js';
 import { formatted } from './quantity.js';
 import { followsRange, holdsPresent } from './range.js';
 import { rangeHeading } from './rangepicker.js';
 import { notFiltered } from './filter.js';
+import { silenceDeviceButton } from './silences.js';
+import { silentSinceInTable } from './silentdevices.js';
 /** @import { Column, Device, Episode, Table } from './types.js' */
 
 const MAX_ROWS = 10; // newest rows of each table
@@ -42,9 +44,15 @@ export async function keyPage(rest, options) {
   const others = sources.filter((s) => s.error || (found.includes(s) && !latest.includes(s)));
   /** @param {boolean} raw */
   const rowCards = (raw) => others.filter((s) => (s.t.kind === 'stream') === raw).map((s) => rowsCard(s, device, keys));
+  const title = h('h1', { class: 'key' }, id, h('small', null, titleOf(name, sources.map((s) => s.t.name))));
+  if (others.length + latest.length + current.length + episodes.list.length === 0) {
+    return h('div', { class: 'page dashboard' }, rangeHeading(title), notFoundCard(device, sources));
+  }
+
+  const silentSince = await Promise.all(latest.map((s) => silentSinceInTable(s.t, tables, s.t.columns)));
   return h('div', { class: 'page dashboard' },
-    rangeHeading(h('h1', { class: 'key' }, id, h('small', null, titleOf(name, sources.map((s) => s.t.name))))),
-    h('div', { class: 'panels latest' }, latest.map((s) => latestCard(s, name))),
+    rangeHeading(title, h('span', null, silenceDeviceButton(device))),
+    h('div', { class: 'panels latest' }, latest.map((s, i) => latestCard(s, name, silentSince[i](s.rows[0])))),
     h('div', null, current.length > 0 && card('Current alerts', '', alertGrid(current, { own: name }))),
     chartsCard(found, latest, episodes.list, { device, keys, options }),
     'error' in episodes ? card('Alert episodes', '', failure(episodes.error))
@@ -52,8 +60,15 @@ export async function keyPage(rest, options) {
         episodes.total > 0 && download(episodes.csv, id + '-alerts'),
         episodeGrid(episodes.list.slice(0, listed), { device }),
         episodes.total > listed && showMore(keyLink(name, id), options, listed + 5 * MAX_ROWS)),
-    h('div', { class: 'panels' }, await panel('Track', trackCard(found.map((s) => s.t), alerts.alerts, device)),
+    h('div', { class: 'panels' }, await panel('Track', trackCard(found.map((s) => s.t), alerts.alerts, device, tables)),
       rowCards(true), rowCards(false)));
+}
+
+/** @type {(device: Device, sources: Source[]) => Element} */
+function notFoundCard({ name, id }, sources) {
+  const text = sources.length === 0 ? `No stream or table has a column ${name}.`
+    : `No table has a row whose ${name} is “${id}”. Check the name with the search above, or widen the time range.`;
+  return card('Device not found', '', h('p', { class: 'empty' }, text));
 }
 
 /** @type {(tables: Table[], device: Device) => Promise<Source[]>} */
@@ -85,7 +100,7 @@ function rowsCard({ t, where, rows, error }, { name, id }, keys) {
   const amount = rows.length === MAX_ROWS && (t.time ? 'newest ' : 'first ') + MAX_ROWS;
   const covered = !followsRange(t) && (t.table_kind === 'latest' ? 'Latest values' : 'All time');
   return card(title, [amount, covered].filter((text) => text).join(' · '),
-    download(rangeCSV(all), id + '-' + t.name), tableGrid(t, columns, rows), remark(notFiltered(t)));
+    download(rangeCSV(all), id + '-' + t.name), tableGrid(t, exactly(columns), rows), remark(notFiltered(t)));
 }
 
 /** @type {(source: Source, column: string) => any} */
@@ -106,20 +121,21 @@ function shownValue(t, c, v) {
 /** @param {any} v */
 const isGeometry = (v) => /^(MULTI)?(LINESTRING|POLYGON) ?\(/.test(v);
 
-/** @type {(source: Source, key: string) => Element} */
-function latestCard(source, key) {
+/** @type {(source: Source, key: string, silentSince?: string) => Element} */
+function latestCard(source, key, silentSince) {
   const { t, rows: [row] } = source;
   const shown = t.columns.filter((c) => c.name !== key && !isPlace(c.name) && !isOwnTime(t.columns, c)
     && !isGeometry(valueIn(source, c.name)));
   const title = h('a', { href: tableLink(t.name) }, label(t.name));
-  return card(title, 'latest values', remark(notFiltered(t)),
+  return card(title, 'latest values' + (silentSince ? ', silent for ' + ago(silentSince) : ''), remark(notFiltered(t)),
     h('dl', { id: 'values:' + t.name }, shown.map((c) => {
     const v = valueIn(source, c.name);
     const look = lookOf(c.name, t.name);
-    const state = isOld(t.columns, c, row) ? 'old' : mapped(look, v).color ?? tone(look, v, (other) => valueIn(source, other));
+    const own = oldSince(t.columns, c, row);
+    const state = own || silentSince ? 'old' : mapped(look, v).color ?? tone(look, v, (other) => valueIn(source, other));
     return h('div', null, h('dt', null, titleOf(c.name, t.name)),
-      h('dd', { class: state || undefined, title: isTime(c.type) && !c.wall_time ? bothTimes(v) : undefined },
-        isGone(t.columns, c, row) ? '' : shownValue(t, c, v)));
+      h('dd', { class: state || undefined, 'data-age': own && ago(own), title: isTime(c.type) && !c.wall_time ? bothTimes(v) : undefined },
+        shownValue(t, c, v)));
   })));
 }
 

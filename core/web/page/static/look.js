@@ -72,3 +72,16 @@ export function mapped(look, code) {
   const { text, color } = look.values?.[code] ?? {};
   return { text: text?.toString(), color: color ? 'hue-' + color : undefined };
 }
+
+/** @type {(template: {name?: string}) => string} */
+const nameOf = (template) => String(template.name ?? 'main');
+
+/** @type {(template: {name?: string}) => string} */
+export const templateLink = (template) => '#/page/' + encodeURIComponent(nameOf(template));
+
+/** @type {(name: string) => any} Finds a dashboard by its name, in any letter case. */
+export const templateNamed = (name) => templates.find((t) => nameOf(t).toLowerCase() === String(name).toLowerCase());
+
+/** @type {(text: string) => any} An address has the name of a dashboard. Bookmarks may have its title. */
+export const findTemplate = (text) =>
+  templates.find((t) => nameOf(t) === text) ?? templates.find((t) => String(t.title) === text) ?? templateNamed(text);

@@ -4,29 +4,35 @@ import { equals, query, quoteName, tablesIn } from './api.js';
 import { details } from './coverage.js';
 import { h, morph } from './dom.js';
 import { allTemplates, lookOf, readBy, titleOf, tone } from './look.js';
-import { isNumber, isPlace, label, number, plural, time as timeText } from './format.js';
+import { ago, duration, isNumber, isPlace, label, number, plural, time as timeText } from './format.js';
 import { describeAt } from './layerpointer.js';
 import {
-  drawLayers, latitudeName, layerLegend, layerLines, loadLayers, longitudeName, positionsOf, project, raisedOver,
+  drawLayers, followMarkers, latitudeName, layerLegend, layerLines, loadLayers, longitudeName, positionsOf, project,
 } from './maplayers.js';
+import { moves } from './mapmoves.js';
 import { download, queryRange, rangeCSV } from './panel.js';
-import { card, inAlarm, keyLink, labelColumns, remark } from './parts.js';
+import { card, inAlarm, keyLink, labelColumns, remark, toneOf } from './parts.js';
 import { currentRange, followsRange, holdsPresent, keepRange } from './range.js';
 import { chosenFilters, notFiltered } from './filter.js';
+import { deviceID, silentSinceInTable } from './silentdevices.js';
 
 const MAX_PLACES = 25000;
 const MAX_PASSED = 5000; // newest rows of the past that become lines
 const TRACK_SECONDS = 30; // between refreshes of a track
-const MAX_NAMED = 30; // places with their names beside them
+const MAX_NAMED = 30; // places with their names beside them, unless the user asks for names
+const MAX_NAMED_ON_REQUEST = 1000; // of which those are written that have room
 const UNITS = 2 ** 28; // around the earth; the picture counts them from its first place, so that a float holds them
 const EARTH = 40075017; // metres around
 const TILE = 256; // pixels
 const NEAR = 14; // pixels from a place that still mean it
+const CLOSE_UP = UNITS / 5000; // the width of the view around a device that was searched for
 
 const latitude = (t) => t.columns.find((c) => isNumber(c.type) && /^lat(itude)?$/i.test(c.name))?.name;
 const longitude = (t) => t.columns.find((c) => isNumber(c.type) && /^(lon|lng|long|longitude)$/i.test(c.name))?.name;
 
-const views = new Map(); // by title: {origin, x, y, width, chosen, pointer}
+// views has the View of each map by its name, with these further keys: origin, named (all markers get their names),
+// selected (a marker's device), pointer (where a layer was pointed at), and sought (the device of the address).
+const views = new Map();
 
 const isLocated = (t) => latitude(t) && longitude(t);
 
@@ -51,8 +57,37 @@ function distinct(places) {
 
 function mapOf(name, places, lines, layers) {
   if (!views.has(name)) views.set(name, { origin: places[0]?.at ?? lines[0]?.[0] ?? positionsOf(layers)[0] });
-  return [picture(viewOf(views.get(name), places, lines, layers), places, lines, layers), layerLegend(layers)];
+  const view = viewOf(views.get(name), places, lines, layers);
+  seek(view, places);
+  return [picture(view, places, lines, layers), markerLegend(places), layerLegend(layers)];
 }
+
+// seek moves the view to the device that the address names, as in show=bus_id:b17. The user can then move on.
+function seek(view, places) {
+  const sought = new URLSearchParams(location.hash.split('?')[1]).get('show');
+  const p = sought !== view.sought && places.find((x) => x.key + ':' + x.id === sought);
+  if (!sought || p) view.sought = sought;
+  if (!p) return;
+
+  const [x, y] = [0, 1].map((axis) => (p.at[axis] - view.origin[axis]) * UNITS);
+  Object.assign(view, { x, y, width: Math.min(view.width, CLOSE_UP), chosen: true, selected: p.device, pointer: undefined });
+  setTimeout(() => document.querySelector('.ground')?.scrollIntoView({ block: 'nearest' }));
+}
+
+// lookOfPlace is the class of a marker. An alert is more important than the age of a position, which the text below still gives.
+const lookOfPlace = (p) => (p.fixed ? 'fixed' : p.tone || (p.silentSince ? 'old' : ''));
+
+const markerMeanings = { '': 'Normal', old: 'Silent', warn: 'Warning', bad: 'Alert or over a limit' };
+
+function markerLegend(places) {
+  const counts = Map.groupBy(places, lookOfPlace);
+  const used = Object.keys(markerMeanings).filter((kind) => counts.has(kind));
+  return h('div', { class: 'markers' }, used.some((kind) => kind !== '')
+    && used.map((kind) => h('small', null, h('i', { class: kind }), `${markerMeanings[kind]} ${number(counts.get(kind).length)}`)));
+}
+
+// isOnOverview says whether the overview has a marker for a device with this key column.
+export const isOnOverview = (key, tables) => onOverview(tables).some((t) => holdsPresent(t) && t.entity[0] === key);
 
 const onOverview = (tables) => drawable(tables.filter((t) => t.kind !== 'stream' && isLocated(t) && t.entity.length > 0));
 
@@ -83,17 +118,18 @@ function undrawn(tables, drawn, template) {
 
 // mapCard shows the current positions of all devices, and their newest tracks in the time range. It is null if it has
 // nothing to show or to say.
-export async function mapCard(tables, alerts, template) {
-  const loading = loadLayers(template);
+export async function mapCard(tables, alerts, template, catalog) {
+  const loading = loadLayers(template, catalog);
   const located = onOverview(tables);
   const { past } = currentRange();
   const lines = (await Promise.all(located.filter(followsRange).map(linesOf))).flat();
   const showsPast = past && lines.length > 0;
-  const places = showsPast ? distinct(lines.map((line) => line.end)) : await currentPlaces(located, alerts);
-  const layers = (await loading).map((layer) => raisedOver(layer, located.filter(holdsPresent)));
+  const places = showsPast ? distinct(lines.map((line) => line.end)) : await currentPlaces(located, alerts, catalog);
+  const layers = (await loading).map((layer) => followMarkers(layer, located.filter(holdsPresent), places));
 
   const { notices, minor } = undrawn(tables, located, template);
-  const notes = [notices.map(remark), details([...layerLines(layers), ...minor])];
+  const absent = showsPast ? [] : await Promise.all(located.filter(holdsPresent).map(absenceNote));
+  const notes = [notices.map(remark), absent.map(remark), details([...layerLines(layers), ...minor])];
   if (places.length === 0 && lines.length === 0) {
     const drawn = layers.filter((l) => l.shapes.length > 0).map((l) => l.title);
     const choices = [...new URLSearchParams(location.hash.split('?')[1])].filter(([key]) => key.startsWith('var-'));
@@ -102,16 +138,25 @@ export async function mapCard(tables, alerts, template) {
     return notices.length > 0 || layers.some((l) => l.note) ? card('Map', '', layerLegend(layers), notes) : null;
   }
 
-  const count = (places.length === MAX_PLACES ? 'first ' : '') + plural(places.length, showsPast ? 'position' : 'current position');
+  const silent = places.filter((p) => p.silentSince).length;
+  const count = (places.length === MAX_PLACES ? 'first ' : '') + plural(places.length - silent, showsPast ? 'position' : 'current position')
+    + (silent > 0 ? `, ${number(silent)} old` : '');
   const name = chosenFilters().join();
   return card('Map', count + (showsPast ? ' at the end of the range' : ''),
     mapOf(name, places, lines.map((line) => line.points), layers), hint(name, places, layers),
     located.filter((t) => t.unfiltered).map((t) => remark(notFiltered(t) + ': ' + t.name)), notes);
 }
 
+// absenceNote says which devices of a table have no marker.
+async function absenceNote(t) {
+  if (t.kind === 'static') return '';
+  const { rows: [[unlocated]] } = await query(`SELECT count(*) FROM ${quoteName(t.name)} WHERE NOT coalesce(${known(t)}, false)`);
+  return [unlocated > 0 && plural(unlocated, 'device') + ' without a position',
+    t.state_ttl_seconds && `A device leaves the map after ${duration(t.state_ttl_seconds)} of silence`].filter((text) => text).join(' · ');
+}
+
 // hint describes what was last pointed at, so that the text outlasts a refresh.
-const hint = (name, places, layers) => h('p', { class: 'soft', id: 'place' },
-  describe(views.get(name).pointer, places, layers) ?? 'Select a marker for details.');
+const hint = (name, places, layers) => h('p', { class: 'soft', id: 'place' }, describe(views.get(name), places, layers));
 
 // nearest is the place within reach of a pointer, which is {at, reach}.
 function nearest({ at, reach }, places) {
@@ -120,22 +165,24 @@ function nearest({ at, reach }, places) {
   return best && far(best) < reach ? best : undefined;
 }
 
-function describe(pointer, places, layers) {
-  if (!pointer) return undefined;
-  const p = nearest(pointer, places);
-  if (!p) return describeAt(layers, pointer.at, pointer.reach);
+// describe follows the selected device as it moves. Without one, it describes the shape of a layer that was pointed at.
+function describe({ selected, pointer }, places, layers) {
+  const p = places.find((x) => x.device === selected);
+  if (!p) return (pointer && describeAt(layers, pointer.at, pointer.reach)) ?? 'Select a marker for details.';
 
-  const above = describeAt(layers.filter((l) => l.raised), pointer.at, pointer.reach);
-  return p.id + ': ' + p.about + (above ? ' · ' + above : '');
+  const own = layers.filter((l) => l.raised)
+    .flatMap((l) => l.shapes.filter((s) => s.device === p.device).map((s) => l.title + ': ' + l.describe(s)));
+  const age = p.silentSince ? ` · last reading ${ago(p.silentSince)} ago` : '';
+  return [h('a', { href: keepRange(keyLink(p.key, p.id)) }, p.id), ': ' + (own.join(' · ') || p.about) + age];
 }
 
 /**
  * Shows where a device was during the time range, or else where it is now.
- * @type {(tables: import('./types.js').Table[], alerts: object[], device: import('./types.js').Device) => Promise<?Element>}
+ * @type {(tables: import('./types.js').Table[], alerts: object[], device: import('./types.js').Device, catalog: any[]) => Promise<?Element>}
  */
-export async function trackCard(tables, alerts, device) {
+export async function trackCard(tables, alerts, device, catalog) {
   const located = drawable(tables.filter((t) => isLocated(t) && t.entity[0] === device.name));
-  const layers = located.length > 0 ? await loadLayers(allTemplates()[0]) : [];
+  const layers = located.length > 0 ? await loadLayers(allTemplates()[0], catalog) : [];
   const { start, end } = currentRange();
   const seconds = Math.ceil((end - start) / 1000 / MAX_PASSED);
   for (const t of located.filter(followsRange)) { // streams precede their tables
@@ -152,34 +199,39 @@ export async function trackCard(tables, alerts, device) {
       h('div', { class: 'track' },
         mapOf(device.id, lines.map((line) => lastSeen(device.name, device.id, line.at(-1))), lines, layers)));
   }
-  const places = await currentPlaces(located, alerts, device);
-  return places.length > 0 ? card('Current position', '', mapOf(device.id, places, [], layers)) : null;
+  const places = await currentPlaces(located, alerts, catalog, device);
+  return places.length > 0 ? card(places[0].silentSince ? 'Last position' : 'Current position', '', mapOf(device.id, places, [], layers)) : null;
 }
 
-const lastSeen = (key, id, at) => ({ key, id, at, tone: '', about: 'last position in the time range' });
+const lastSeen = (key, id, at) => ({ key, id, device: deviceID([id]), at, tone: '', about: 'last position in the time range' });
 
 const known = (t) => quoteName(latitude(t)) + ' <> 0 AND ' + quoteName(longitude(t)) + ' IS NOT NULL'; // 0 is what a receiver without a fix says
 const rounded = (name) => 'round(' + quoteName(name) + ', 5)';
 const only = (t, device) => (device ? ' AND ' + equals(t, device) : '');
 
-async function currentPlaces(located, alerts, device) {
-  const places = await Promise.all(located.filter(holdsPresent).map((t) => placesOf(t, alerts, device)));
+async function currentPlaces(located, alerts, catalog, device) {
+  const places = await Promise.all(located.filter(holdsPresent).map((t) => placesOf(t, alerts, catalog, device)));
   return distinct(places.flat());
 }
 
 // placesOf are the places that a table gives now, coloured as their alerts or the limits of a template say.
-async function placesOf(t, alerts, about) {
+async function placesOf(t, alerts, catalog, about) {
   const key = t.entity[0];
   const judged = t.columns.filter((c) => lookOf(c.name, t.name).bad || lookOf(c.name, t.name).warn).slice(0, 3);
   const measure = judged[0] ?? t.columns.find((c) => isNumber(c.type) && ![key, latitude(t), longitude(t)].includes(c.name));
-  const labels = labelColumns(t, alerts).filter((name) => name !== key);
+  const labels = [...labelColumns(t, alerts), ...t.entity].filter((name) => name !== key);
   const names = [...new Set([...(measure ? [measure.name] : []), ...judged.flatMap((c) => [c.name, ...readBy(lookOf(c.name, t.name))]), ...labels])].filter((name) => t.columns.some((c) => c.name === name));
   const { rows } = await query('SELECT ' + [quoteName(key), rounded(latitude(t)), rounded(longitude(t)), ...names.map(quoteName)].join(', ')
     + ' FROM ' + quoteName(t.name) + ' WHERE ' + known(t) + only(t, about) + ' LIMIT ' + MAX_PLACES);
-  const marks = inAlarm(t, alerts, [key, ...names]);
+  const asked = [key, ...names];
+  const marks = ['bad', 'warn'].map((kind) => [kind, inAlarm(t, alerts.filter((a) => toneOf(a) === kind), asked)]);
+  const silentSince = await silentSinceInTable(t, catalog, asked.map((name) => ({ name })));
   return rows.map(([id, lat, lon, ...values]) => {
-    const tones = judged.map((c) => tone(lookOf(c.name, t.name), values[names.indexOf(c.name)], (other) => values[names.indexOf(other)]));
-    return { id, key, at: project(lat, lon), fixed: t.kind === 'static', tone: marks([id, ...values]).length > 0 || tones.includes('bad') ? 'bad' : tones.includes('warn') ? 'warn' : '',
+    const row = [id, ...values];
+    const tones = [...marks.filter(([, marked]) => marked(row).length > 0).map(([kind]) => kind),
+      ...judged.map((c) => tone(lookOf(c.name, t.name), values[names.indexOf(c.name)], (other) => values[names.indexOf(other)]))];
+    return { id, key, table: t.name, device: deviceID(t.entity.map((name) => row[asked.indexOf(name)])), at: project(lat, lon),
+      fixed: t.kind === 'static', tone: ['bad', 'warn'].find((kind) => tones.includes(kind)) ?? '', silentSince: silentSince(row),
       about: measure ? titleOf(measure.name, t.name) + ' ' + number(values[0]) + (lookOf(measure.name, t.name).unit ? ' ' + lookOf(measure.name, t.name).unit : '') : label(t.name) };
   });
 }
@@ -248,78 +300,61 @@ function write(view, labels) {
 function picture(view, places, lines, layers) {
   const put = ([x, y]) => ((x - view.origin[0]) * UNITS).toFixed(1) + ' ' + ((y - view.origin[1]) * UNITS).toFixed(1);
   const dots = (kind, list) => (list.length > 0 ? h('path', { class: 'place ' + kind, d: list.map((p) => 'M' + put(p.at) + 'h0').join('') }) : null);
-  const markers = (kind) => dots(kind, places.filter((p) => !p.fixed && p.tone === kind));
+  const replaced = new Set(layers.filter((l) => l.raised).flatMap((l) => l.shapes.map((s) => s.device))); // by the point of a layer
+  const visible = places.filter((p) => p.tone || !replaced.has(p.device));
+  const markers = (kind) => dots(kind, visible.filter((p) => lookOfPlace(p) === kind));
   const shows = ([x, y]) => Math.abs((x - view.origin[0]) * UNITS - view.x) < view.width / 2
     && Math.abs((y - view.origin[1]) * UNITS - view.y) < view.width / 4;
   const shown = places.filter((p) => shows(p.at));
-  const names = shown.length <= MAX_NAMED ? shown.map((p) => ({ at: p.at, text: String(p.id), kind: 'device' })) : [];
+  const selected = shown.filter((p) => p.device === view.selected);
+  const named = view.named || shown.length <= MAX_NAMED ? shown.slice(0, MAX_NAMED_ON_REQUEST) : [];
+  const names = [...new Set([...selected, ...named])].map((p) => ({ at: p.at, text: String(p.id), kind: 'device' }));
   const { shapes, labels } = drawLayers(layers, { put, shows });
   const again = () => morph(document.querySelector('.ground'), picture(view, places, lines, layers)); // no request
   const change = (factor) => {
     Object.assign(view, { chosen: true, width: Math.min(UNITS, Math.max(50, view.width * factor)) });
     again();
   };
-  const button = (text, title, onclick) => h('button', { type: 'button', title, 'aria-label': title, onclick }, text);
+  const button = (text, title, onclick, pressed) => h('button', { type: 'button', title, 'aria-label': title, 'aria-pressed': pressed, onclick }, text);
   const texts = Object.groupBy(write(view, [...names, ...labels]).filter((el) => el),
     (el) => (el.matches('.area') ? 'below' : 'above')); // the name of a zone must not hide a marker
   const summary = 'Map of ' + (places.length === 0 ? layers.map((l) => l.title).join(', ')
     : plural(places.length, 'position') + '. The tables list the same positions.');
   const dot = places.length > 1000 ? 4 : places.length > 100 ? 7 : 10;
   const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: `--dot: ${dot}px`,
-    viewBox: boxOf(view), role: 'img', 'aria-label': summary, ...moves(view, places, layers, change) },
+    viewBox: boxOf(view), role: 'img', 'aria-label': summary, ...moves(view, reactions(view, places, layers, { again, change })) },
     tiles(view), shapes.filter((_, i) => !layers[i].raised), texts.below,
     lines.length > 0 ? h('path', { class: 'way', d: lines.map((l) => 'M' + l.map(put).join('L')).join('') }) : null,
-    layers.length > 0 && dots('halo', places),
-    dots('fixed', places.filter((p) => p.fixed)), markers(''),
+    dots('selected', selected), layers.length > 0 && dots('halo', visible),
+    markers('fixed'), markers('old'), markers(''),
     shapes.filter((_, i) => layers[i].raised), markers('warn'), markers('bad'),
     texts.above);
   return h('div', { class: 'ground' }, art, scale(view), h('div', { class: 'zoom' }, button('+', 'Zoom in', () => change(1 / 1.6)), button('−', 'Zoom out', () => change(1.6)),
-    button('⤢', 'Fit all', () => { view.chosen = false; viewOf(view, places, lines, layers); again(); })));
+    button('⤢', 'Fit all', () => { view.chosen = false; viewOf(view, places, lines, layers); again(); }),
+    places.length > MAX_NAMED && button('Aa', 'Show names', () => { view.named = !view.named; again(); }, String(Boolean(view.named)))));
 }
 
-// moves lets a mouse drag the map, and a finger once somebody has gone nearer; it names the place below a mouse.
-function moves(view, places, layers, change) {
-  const unitsOf = (event) => view.width / event.currentTarget.clientWidth;
-  const pointerOf = (event) => {
-    const frame = event.currentTarget.getBoundingClientRect();
-    const x = view.x + (event.clientX - frame.left - frame.width / 2) * unitsOf(event);
-    const y = view.y + (event.clientY - frame.top - frame.height / 2) * unitsOf(event);
-    return { at: [view.origin[0] + x / UNITS, view.origin[1] + y / UNITS], reach: (NEAR * unitsOf(event)) / UNITS };
-  };
-  const point = (event) => {
-    const text = describe(pointerOf(event), places, layers);
-    if (!text) return;
-    view.pointer = pointerOf(event);
-    document.getElementById('place')?.replaceChildren(text);
+// reactions says what the gestures on a map do. A click opens the page of a device. A finger cannot hover, so a tap only selects.
+function reactions(view, places, layers, { again, change }) {
+  const point = ([x, y], units) => {
+    const pointer = { at: [view.origin[0] + x / UNITS, view.origin[1] + y / UNITS], reach: (NEAR * units) / UNITS };
+    const p = nearest(pointer, places);
+    document.querySelector('.map').classList.toggle('over', p !== undefined);
+    if (!p && !describeAt(layers, pointer.at, pointer.reach)) return undefined;
+
+    const isNew = view.selected !== p?.device;
+    Object.assign(view, { selected: p?.device, pointer: p ? undefined : pointer });
+    document.getElementById('place')?.replaceChildren(...[describe(view, places, layers)].flat());
+    if (isNew) again();
+    return p;
   };
   return {
-    onpointerdown: (event) => {
-      if (event.pointerType !== 'mouse' && !view.chosen) return;
-      view.drag = { at: [event.clientX, event.clientY], x: view.x, y: view.y };
-      event.currentTarget.setPointerCapture(event.pointerId);
-    },
-    onpointermove: (event) => {
-      if (view.drag) {
-        view.x = view.drag.x + (view.drag.at[0] - event.clientX) * unitsOf(event);
-        view.y = view.drag.y + (view.drag.at[1] - event.clientY) * unitsOf(event);
-        event.currentTarget.setAttribute('viewBox', boxOf(view));
-        return;
-      }
-      event.currentTarget.classList.toggle('over', nearest(pointerOf(event), places) !== undefined);
-      point(event);
-    },
-    onpointerup: (event) => {
-      const moved = view.drag ? Math.hypot(view.drag.at[0] - event.clientX, view.drag.at[1] - event.clientY) : 0;
-      view.drag = undefined;
-      const p = nearest(pointerOf(event), places);
-      if (moved > 4) change(1);
-      else if (p) location.hash = keepRange(keyLink(p.key, p.id));
-      else point(event);
-    },
-    onwheel: (event) => {
-      if (!event.ctrlKey && !event.metaKey) return; // the page scrolls; two fingers on a touchpad arrive with ctrl
-      event.preventDefault();
-      change(event.deltaY > 0 ? 1.25 : 0.8);
+    point,
+    zoom: change,
+    slide: () => document.querySelector('.map').setAttribute('viewBox', boxOf(view)),
+    click: (at, units, isMouse) => {
+      const p = point(at, units);
+      if (p && (isMouse || !document.getElementById('place'))) location.hash = keepRange(keyLink(p.key, p.id));
     },
   };
 }

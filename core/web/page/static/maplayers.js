@@ -3,16 +3,17 @@
 import { tablesIn } from './api.js';
 import { coverageLabel, coverageLines } from './coverage.js';
 import { h } from './dom.js';
-import { isNumber, number } from './format.js';
+import { isNumber, isPlace, number } from './format.js';
 import { colorsOf, fieldsOf, fieldText, isDuration, sizesOf } from './layerstyle.js';
 import { firstRows, queryRange } from './panel.js';
+import { deviceID } from './silentdevices.js';
 import { loadVariables, withVariables } from './variables.js';
 import { unfilteredIn } from './filter.js';
 /** @import { Colors, Field, Sizes } from './layerstyle.js' */
 /** @import { RangeReport, Rows, Table } from './types.js' */
 
 const MAX_ROWS = 20000; // of a layer
-const REFRESH_SECONDS = 60;
+const REFRESH_SECONDS = 60; // unless a layer reads latest values
 const COLORS = 8; // as in charts, which also assign them by name
 const MAX_LABELS = 12; // of a layer, in view
 const MAX_STOPS = 1500; // in view; more would hide everything else
@@ -28,6 +29,9 @@ const geometryName = /^(geometry|geom|the_geom|wkt|shape|polygon)$/i;
  * @property {string} kind point, linestring or polygon.
  * @property {string} name
  * @property {Position[][]} paths
+ * @property {Record<string, any>} [keys] The device keys among its columns.
+ * @property {string} [device] The marker that a point stands for; see followMarkers.
+ * @property {boolean} [old] That device is silent.
  * @property {any[]} [row] A line that connects rows has none.
  */
 /** @typedef {{title: string, query: string, connect?: boolean, color?: string, size?: string}} LayerSpec */
@@ -40,6 +44,7 @@ const geometryName = /^(geometry|geom|the_geom|wkt|shape|polygon)$/i;
  * @property {(shape: Shape) => string} [describe]
  * @property {Colors & {title: string}} [colors]
  * @property {Sizes & {title: string}} [sizes]
+ * @property {boolean} [hasOwnPositions] Its query may give a device another position than its marker has.
  * @property {boolean} [raised] It lies above the markers of devices, unless they are orange or red.
  */
 
@@ -93,13 +98,14 @@ function readLayer(spec, { columns, rows, notice, range }) {
   const fields = fieldsOf(columns, tablesIn(spec.query));
   const [color, size] = [fieldFor(fields, 'color', spec.color), fieldFor(fields, 'size', spec.size)];
   const remaining = fields.filter((f) => ![lat, lon, geometry].includes(f.at));
+  const keys = fields.filter((f) => f.device_key);
   const label = remaining.find((f) => !isNumber(f.type) || f.device_key || (f !== color && f !== size));
 
   const read = rows.slice(0, MAX_ROWS).map((row) => {
     const name = String(row[label?.at] ?? '');
     const at = geometry < 0 && position(row[lat], row[lon]);
     const shape = geometry >= 0 ? parseWKT(name, row[geometry]) : at && { kind: 'point', name, paths: [[at]] };
-    return shape && { ...shape, row };
+    return shape && { ...shape, row, keys: Object.fromEntries(keys.map((f) => [f.device_key, row[f.at]])) };
   });
   const valid = read.filter((shape) => shape);
   const drawn = valid.map((shape) => shape.row);
@@ -114,6 +120,7 @@ function readLayer(spec, { columns, rows, notice, range }) {
     shapes: spec.connect ? connected(valid, Boolean(color || size)) : valid,
     note: notes.filter((note) => note).join(', '),
     range,
+    hasOwnPositions: geometry >= 0 || !isPlace(columns[lat].name) || tablesIn(spec.query).length > 1,
     describe: ({ name, row }) => [name, ...(row ? cells(row) : [])].filter((text) => text).join(' · '),
     colors: color && { ...colorsOf(color, fields, drawn), title: color.title },
     sizes: size && { ...sizesOf(size, drawn), title: size.title },
@@ -123,11 +130,13 @@ function readLayer(spec, { columns, rows, notice, range }) {
 /** @type {WeakMap<Rows, {settings: string, layer: Layer}>} */
 const parsed = new WeakMap();
 
-/** @type {(template?: {map?: {layers?: LayerSpec[]}, variables?: any[], columns?: object}) => Promise<Layer[]>} */
-export const loadLayers = (template) => Promise.all((template?.map?.layers ?? []).map(async (spec) => {
+/** @type {(template?: {map?: {layers?: LayerSpec[]}, variables?: any[], columns?: object}, tables?: Table[]) => Promise<Layer[]>} */
+export const loadLayers = (template, tables) => Promise.all((template?.map?.layers ?? []).map(async (spec) => {
+  const read = tablesIn(spec.query).map((name) => name.toLowerCase());
+  const isLive = tables.some((t) => t.kind === 'streaming' && t.table_kind === 'latest' && read.includes(t.name.toLowerCase()));
   try {
     const panel = withVariables(spec, await loadVariables(template.variables ?? []));
-    const answer = await queryRange(firstRows(spec.query, MAX_ROWS + 1), REFRESH_SECONDS, panel);
+    const answer = await queryRange(firstRows(spec.query, MAX_ROWS + 1), isLive ? 1 : REFRESH_SECONDS, panel);
     const settings = JSON.stringify([spec, template.columns]);
     if (parsed.get(answer)?.settings !== settings) parsed.set(answer, { settings, layer: readLayer(spec, answer) });
     return parsed.get(answer).layer;
@@ -156,17 +165,30 @@ const linesOf = (layer) => [...Map.groupBy(layer.shapes.filter((s) => s.kind ===
 /** @param {Layer} layer */
 const isStyled = (layer) => Boolean(layer.colors || layer.sizes);
 
-/** @type {(layer: Layer, tables: Table[]) => Layer} Raises styled points that come from a table whose markers would cover them. */
-export function raisedOver(layer, tables) {
+/**
+ * Ties the points of a layer to the markers of the table that it reads. Such a point is drawn where its marker is, although the
+ * two come from different queries. A styled layer is raised, and then stands for the markers.
+ * @type {(layer: Layer, tables: Table[], markers: {device: string, table: string, at: Position, silentSince?: string}[]) => Layer}
+ */
+export function followMarkers(layer, tables, markers) {
   const read = (layer.range?.tables ?? []).map((t) => t.name);
-  const isCovered = tables.some((t) => read.includes(t.name.toLowerCase()));
-  return { ...layer, raised: isCovered && isStyled(layer) && layer.shapes.every((s) => s.kind === 'point') };
+  const t = tables.find((x) => read.includes(x.name.toLowerCase()));
+  if (!t || !layer.shapes.every((s) => s.kind === 'point')) return layer;
+
+  const keys = t.entity.map((name) => t.columns.find((c) => c.name === name).device_key);
+  const byDevice = new Map(markers.filter((m) => m.table === t.name).map((m) => [m.device, m]));
+  const shapes = layer.shapes.map((s) => {
+    const marker = layer.hasOwnPositions ? undefined : byDevice.get(deviceID(keys.map((key) => s.keys[key])));
+    return marker ? { ...s, paths: [[marker.at]], device: marker.device, old: Boolean(marker.silentSince) } : s;
+  });
+  return { ...layer, shapes, raised: isStyled(layer) };
 }
 
 /** @type {(layer: Layer, put: Canvas['put']) => Element} Shapes that look alike share a path. Small ones lie on top. */
 function drawStyled({ shapes, colors, sizes }, put) {
   const kinds = ['polygon', 'linestring', 'point'];
-  const styled = shapes.map(({ kind, paths, row }) => ({ kind, paths, paint: colors?.paintOf(row), size: sizes?.sizeOf(row) }))
+  const styled = shapes
+    .map(({ kind, paths, row, old }) => ({ kind, paths, paint: old ? { class: 'old' } : colors?.paintOf(row), size: sizes?.sizeOf(row) }))
     .sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind) || b.size - a.size || 0);
 
   // Zones keep a path each, or two that overlap would cut a hole.

@@ -6,18 +6,18 @@ import { chart, overTime } from './chart.js';
 import { coverageLabel, coverageLines, details, nothing } from './coverage.js';
 import { h } from './dom.js';
 import { addButton, changesLink, withEditButtons } from './editrow.js';
-import { whyEmpty } from './empty.js';
+import { nothingDeclared, whyEmpty } from './empty.js';
 import { episodeGrid, loadEpisodes } from './episodes.js';
 import { declaredFigure, figure } from './figures.js';
-import { isNumber, label, number, plural } from './format.js';
-import { notices } from './conditions.js';
+import { ago, isNumber, label, number, plural } from './format.js';
+import { notices, remarksOn } from './conditions.js';
 import { problemList, problems } from './health.js';
-import { allTemplates, lookOf, readBy, scopeOf, titleOf, tone } from './look.js';
+import { allTemplates, findTemplate, lookOf, readBy, scopeOf, templateLink, titleOf, tone } from './look.js';
 import { mapCard } from './map.js';
 import { download, firstRows, panel, queryRange, queryRangeNow, rangeCSV, sized } from './panel.js';
 import {
-  BETWEEN, bySeverity, card, choices, concerns, fires, grid, inAlarm, isGone, isOld, isOwnTime, keyNames, labelColumns,
-  measuresOf, rank, remark, rowsNamed, tableGrid, tableLink,
+  BETWEEN, bySeverity, card, choices, concerns, exactly, fires, grid, inAlarm, isOwnTime, keyNames, labelColumns,
+  measuresOf, oldSince, rank, remark, rowsNamed, tableGrid, tableLink,
 } from './parts.js';
 import { formatted } from './quantity.js';
 import { currentRange, followsRange, utcDaysNote } from './range.js';
@@ -25,6 +25,7 @@ import { rangeHeading } from './rangepicker.js';
 import { linkReads, withLinks } from './rowlink.js';
 import { chosenFilters, notFiltered } from './filter.js';
 import { grant, loadStatus, mayEdit } from './session.js';
+import { silentSinceInAnswer, silentSinceInTable } from './silentdevices.js';
 import { loadVariables, variableBar, withVariables } from './variables.js';
 
 const MAX_CARDS = 12; // tables with a card of their own
@@ -33,9 +34,17 @@ const MAX_ROWS = 8;
 const MAX_QUERY_ROWS = 15;
 const MAX_NEIGHBOURS = { phone: 1, desktop: 5 }; // figures that leave room in their row for the built-in ones
 
-// overview is made from the catalog, and from the template of that title when there is one.
-export async function overview(title) {
-  const template = allTemplates().find((t) => t.title === title || title === '') ?? {};
+const dashboardLinks = (templates) => templates.map((t) => [t.title, templateLink(t)]);
+
+const dashboardNotFound = (name) => h('div', { class: 'page wide' }, h('h1', null, 'Dashboard not found'),
+  h('p', null, `There is no dashboard named “${name}”. It may have been renamed or dropped.`),
+  choices('Dashboards', allTemplates().length > 0 ? dashboardLinks(allTemplates()) : [['Overview', '#/']]));
+
+// overview is made from the catalog, and from the template of that name when there is one.
+export async function overview(name) {
+  const template = name === '' ? allTemplates()[0] ?? {} : findTemplate(name);
+  if (!template) return dashboardNotFound(name);
+
   const [tables, alerts, status, variables] = await Promise.all([
     get('v1/tables?age=1'), get('v1/alerts?age=1'), loadStatus(), loadVariables(template.variables ?? [])]);
   const bound = (panels) => panels?.map((p) => withVariables(p, variables));
@@ -51,10 +60,10 @@ export async function overview(title) {
   const shows = (part) => ![template.hide].flat().includes(part);
   const described = shows('built_in_figures') ? own : []; // the tables that get figures if the dashboard has none
   const [totals, alertCard, map, cards] = await Promise.all([
-    Promise.all(bound(template.figures)?.map(declaredFigure)
+    Promise.all(bound(template.figures)?.map((f) => declaredFigure(f, tables))
       ?? described.filter((t) => t.single).map((t) => panel(label(t.name), totalsOf(t)))),
     past ? panel('Alert episodes', episodesCard()) : activeCard(active, alerts.alerts.length - active.length),
-    panel('Map', mapCard(isMain ? tables : inScope(template, tables), alerts.alerts, template)),
+    panel('Map', mapCard(isMain ? tables : inScope(template, tables), alerts.alerts, template, tables)),
     Promise.all(chosen.map((c) =>
       panel(c.title ?? c.table, c.query ? queryCard(c, tables) : tableCard(c, alerts.alerts, tables, status))
         .then((el) => sized(el, c))))]);
@@ -73,9 +82,7 @@ export async function overview(title) {
     h('div', { class: 'panels' }, isMain && (alertCard ?? vacancy()), map, charts),
     h('div', { class: 'panels' }, !grant() && unknownNames(template, tables), cards),
     !isMain && alertCard,
-    results.length === 0 && !hasPanels && card('No tables yet', '',
-      h('p', { class: 'empty' }, grant() ? 'Your scope lists no streaming table.'
-        : 'Declare streams and tables in SQL files, then run: signalbox apply FOLDER')),
+    results.length === 0 && !hasPanels && card('No tables yet', '', nothingDeclared()),
     status && !(hasPanels && isHealthy(status))
       && h('section', { class: 'card strip' }, h('h2', null, 'Pipeline problems'), problemList(status)));
 }
@@ -103,7 +110,7 @@ const badge = ({ id, n, caption, link }) =>
   h('a', { class: 'badge calm', href: link }, h('span', { id: 'figure:' + id }, n), ' ' + caption.toLowerCase());
 
 function heading(template, status, zeros) {
-  const others = allTemplates().filter((t) => t !== template).map((t) => [t.title, '#/page/' + encodeURIComponent(t.title)]);
+  const others = dashboardLinks(allTemplates().filter((t) => t !== template));
   const tones = (status ? problems(status) : []).map(([kind]) => kind).filter((kind) => kind !== 'calm');
   return rangeHeading(h('h1', null, template.title ?? 'Overview'), others.length > 0 && choices('Other dashboards', others),
     h('span', null, tones.length > 0 && h('a', { class: 'badge ' + (tones.includes('bad') ? 'bad' : 'warn'), href: '#/pipeline' },
@@ -148,10 +155,11 @@ async function queryCard(spec, tables) {
   if (rows.length === 0) {
     return card(title, subtitle(spec, answer), h('p', { class: 'empty' }, nothing('rows', answer)), remark(notice), more);
   }
-  const shown = columns.map((c) =>
-    ({ ...withDecimals(c, spec), from: tablesIn(sql), key: keyNames(tables).has(c.name) }));
+  const shown = columns.map((c) => ({ ...withDecimals(c, spec), from: tablesIn(sql) }));
+  const silentSince = await silentSinceInAnswer(answer, tables);
   return card(title, subtitle(spec, answer, rows.length > most && 'first ' + most), download(rangeCSV(sql, spec), title),
-    grid('rows:' + title, title, ...withAnnotations(spec, tables, withLinks(spec.link, shown, rows), rows.slice(0, most))),
+    grid('rows:' + title, title, ...withAnnotations(spec, tables, withLinks(spec.link, shown, rows), rows.slice(0, most)),
+      { silentSince }),
     remark(notice), more);
 }
 
@@ -193,10 +201,11 @@ async function totalsOf(t) {
   const { rows: [row] } = await query('SELECT * FROM ' + quoteName(t.name));
   return t.columns.flatMap((c, i) => {
     if (!isNumber(c.type)) return [];
-    const [n, old] = row ? [isGone(t.columns, c, row) ? null : row[i], isOld(t.columns, c, row)] : [];
+    const n = row?.[i];
+    const since = row && oldSince(t.columns, c, row);
     const look = lookOf(c.name, t.name);
     return [figure({ id: t.name + '.' + c.name, n, caption: titleOf(c.name, t.name), link: tableLink(t.name),
-      state: old ? 'old' : tone(look, n), about: sourceOf(t), unit: look.unit, type: c.type,
+      state: since ? 'old' : tone(look, n), about: sourceOf(t) + (since ? ` · ${ago(since)} ago` : ''), unit: look.unit, type: c.type,
       ...formatted(n, look) })];
   });
 }
@@ -233,16 +242,19 @@ async function tableCard(spec, alerts, tables, status) {
   const troubled = troubledRows(t, alerts);
   const sql = 'SELECT ' + columns.map((c) => quoteName(c.name)).join(', ') + ' FROM ' + quoteName(t.name)
     + order(t, troubled) + ' LIMIT ' + most;
-  const [answer, lacking] = await Promise.all([
+  const [answer, lacking, silentSince] = await Promise.all([
     t.kind === 'static' ? (t.edit_role ? queryNow : query)(sql) : queryRange(sql, 1, spec),
-    t.windowed && !grant() ? incomplete(t) : new Map()]);
+    t.windowed && !grant() ? incomplete(t) : new Map(), silentSinceInTable(t, tables, columns)]);
   const { rows } = answer;
   const link = h('a', { href: tableLink(t.name) }, title ?? label(t.name));
   if (rows.length === 0) {
     return card(link, subtitle(spec, answer), h('p', { class: 'empty' }, whyEmpty(t, tables, status)), addButton(t));
   }
   const measure = measuresOf({ columns: chosen }, keys)[0];
-  const shown = withLinks(spec.link, columns.map((c, i) => ({ ...withDecimals(c, spec), key: keys.has(c.name),
+  const isRounded = (c) => t.kind !== 'static' || Number.isInteger(spec.decimals ?? lookOf(c.name, t.name).decimals)
+    || lookOf(c.name, t.name).si_prefix || lookOf(c.name, t.name).values;
+  const styled = columns.map((c) => (isRounded(c) ? c : exactly([c])[0])); // people have typed the values of a static table
+  const shown = withLinks(spec.link, styled.map((c, i) => ({ ...withDecimals(c, spec), key: keys.has(c.name),
     most: c === measure ? highest(rows.map((r) => r[i])) : 0 })), rows);
   const start = columns.findIndex((c) => c.name === t.time);
   const whole = !rows.some((r) => lacking.has(r[start]));
@@ -251,7 +263,8 @@ async function tableCard(spec, alerts, tables, status) {
   const amount = t.restricted ? (rows.length === most ? 'first ' : '') + plural(rows.length, 'row')
     : (t.rows > rows.length ? rows.length + ' of ' : '') + plural(t.rows, 'row');
   return card(link, subtitle(spec, answer, followsRange(t) ? 'newest rows in the time range' : amount),
-    tableGrid(t, ...content, inAlarm(t, alerts, columns.map((c) => c.name))), addButton(t), mayEdit(t) && changesLink(t),
+    tableGrid(t, ...content, { marks: inAlarm(t, alerts, columns.map((c) => c.name)), silentSince }),
+    addButton(t), mayEdit(t) && changesLink(t), remarksOn(t, status),
     remark(notFiltered(t)), remark(utcDaysNote(answer, spec.range)),
     omitted.length > 0 && h('p', { class: 'notes' }, h('a', { href: tableLink(t.name) },
       plural(omitted.length, 'more column') + ' in the full table')),
@@ -270,9 +283,8 @@ function importantColumns(t) {
 // which row an edit is for, and where a link leads.
 function hiddenColumns(t, chosen, alerts, link) {
   const times = t.columns.filter((c) => isOwnTime(chosen, c)).map((c) => c.name);
-  const names = [...times, ...(times.length > 0 ? ['time'] : []), ...labelColumns(t, alerts),
-    ...(t.edit_role ? t.key : [])];
-  return t.columns.filter((c) => (names.includes(c.name) || linkReads(link, c)) && !chosen.includes(c))
+  const names = [...times, ...labelColumns(t, alerts), ...(t.edit_role ? t.key : []), ...(t.table_kind === 'latest' ? t.entity : [])];
+  return t.columns.filter((c) => (names.includes(c.name) || (c.newest_time && times.length > 0) || linkReads(link, c)) && !chosen.includes(c))
     .map((c) => ({ ...c, hidden: true }));
 }
 

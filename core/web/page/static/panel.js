@@ -9,10 +9,22 @@ import { filtered } from './filter.js';
 
 const MAX_URL = 6000; // characters; proxies refuse more than 8 kB
 const REST = 10; // a request is not repeated for this many times its duration
+const MAX_TIMED = 500; // requests whose last duration is remembered
 
 /** @type {Map<string, {response: Promise<any>, expires: number, request: AbortController}>} */
 const cache = new Map();
 addEventListener('redraw', () => cache.clear());
+
+/** @type {Map<string, number>} By URL, in ms. */
+const durations = new Map();
+
+/** @type {(url: string, took: number) => number} The shorter of the last two durations: one stall is no slow query. */
+function usualDuration(url, took) {
+  const before = durations.get(url) ?? took;
+  if (durations.size >= MAX_TIMED) durations.clear();
+  durations.set(url, took);
+  return Math.min(before, took);
+}
 
 const MAX_SHARED_AGE = 60000; // ms; the node shares no older answer between viewers
 let edited = -Infinity;
@@ -55,8 +67,13 @@ export function throttled(params, lifetime = () => 0) {
   if (!cache.has(url)) {
     const request = new AbortController();
     const entry = { response: send(url, request.signal), expires: Infinity, request };
-    entry.response.then(lifetime, () => 0).then((least) => {
-      entry.expires = begun + Math.max(least, REST * (performance.now() - begun));
+    /** @param {number} least */
+    const keep = (least) => {
+      entry.expires = begun + Math.max(least, REST * usualDuration(url, performance.now() - begun));
+    };
+    entry.response.then((response) => keep(lifetime(response)), (error) => {
+      if (error.unanswered) entry.expires = 0;
+      else keep(0);
     });
     cache.set(url, entry);
   }

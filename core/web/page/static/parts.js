@@ -1,6 +1,6 @@
 // What several pages are made of: cards, tables, links.
 import { h } from './dom.js';
-import { bothTimes, cellText, isNumber, isPlace, isTime, label, places } from './format.js';
+import { bothTimes, cellText, exactText, isNumber, isPlace, isTime, label, places } from './format.js';
 import { lookOf, mapped, titleOf, tone } from './look.js';
 import { formatted, quantity } from './quantity.js';
 import { currentRange } from './range.js';
@@ -18,6 +18,21 @@ export function withOption(address, options, name, v) {
 
 // keyNames are the columns that say what rows are about: their values have a page of their own.
 export const keyNames = (tables) => new Set(tables.flatMap((t) => t.entity));
+
+let knownKeys = new Set();
+let knownColumns = new Set();
+
+// noteTables tells deviceLabels which columns exist.
+export function noteTables(tables) {
+  knownKeys = keyNames(tables);
+  knownColumns = new Set(tables.flatMap((t) => t.columns.map((c) => c.name)));
+}
+
+// deviceLabels picks from the names of an alert's labels those that have a page: the keys of devices, or else any columns.
+export function deviceLabels(names) {
+  const keys = names.filter((name) => knownKeys.has(name));
+  return keys.length > 0 ? keys : names.filter((name) => knownColumns.has(name));
+}
 
 // measuresOf are the columns of a table that are worth a curve: numbers that are neither names, nor places, nor counts of messages.
 export function measuresOf(t, keys) {
@@ -56,23 +71,19 @@ export function card(title, note, ...content) {
 const MAX_CELLS = 2500; // of a table on the page: a browser draws that at once
 
 // rowsThatFit is how many rows a table of so many columns shows at first.
-export const rowsThatFit = (columns) => Math.max(10, Math.min(100, Math.floor(MAX_CELLS / columns.filter((c) => !isOwnTime(columns, c)).length)));
+export const rowsThatFit = (columns) => Math.max(10, Math.min(100, Math.floor(MAX_CELLS / columns.length)));
 
-// ownTime is the column that says when a value was measured: celsius_time of celsius. It has no place of its own in a table.
-export const ownTime = (columns, c) => columns.findIndex((x) => x.name === c.name + '_time' && isTime(x.type));
-export const isOwnTime = (columns, c) => isTime(c.type) && c.name.endsWith('_time') && columns.some((x) => x.name + '_time' === c.name);
+// isOwnTime says whether a column only dates another one. The node knows that from the query.
+export const isOwnTime = (columns, c) => columns.some((x) => x.time_column === c.name);
 
 const OLD = 5 * 60000; // ms that a value may be older than its row before it is grey
-const GONE = 24 * 3600000; // and before it is left out
 
-// behind is how much older a value is than its row, in ms.
-function behind(columns, c, row) {
-  const [own, whole] = [ownTime(columns, c), columns.findIndex((x) => x.name === 'time')];
-  return own < 0 || whole < 0 || !row[own] ? 0 : Date.parse(row[whole]) - Date.parse(row[own]);
+// oldSince is the time of a value that is older than its row, and undefined for any other.
+export function oldSince(columns, c, row) {
+  const own = row[columns.findIndex((x) => x.name === c.time_column)];
+  const newest = row[columns.findIndex((x) => x.newest_time)];
+  return Date.parse(newest) - Date.parse(own) > OLD ? own : undefined;
 }
-
-export const isOld = (columns, c, row) => behind(columns, c, row) > OLD;
-export const isGone = (columns, c, row) => behind(columns, c, row) > GONE;
 
 // On a phone, the key of an editable row comes first, and it stays in view together with the row's button.
 const phone = matchMedia('(max-width: 40rem)');
@@ -81,13 +92,14 @@ const stays = (c) => (c.part === 'key' || c.part === 'edit' ? c.part : undefined
 
 // grid is a table that scrolls inside its card when it is wider. A column is {name, type, head?, key?: its values have a page,
 // hidden?: it is read but not shown, most?: draw bars up to this value, sort?: link, sorted?: 'ascending', part?: its name for style.css,
-// from?: its table, for lookOf, format?: overrides its look, links?: an address for each row}.
-// The function marks gives the names of the columns of a row that have a red mark.
-export function grid(id, caption, columns, rows, marks = () => []) {
-  const all = columns.map((c, i) => ({ ...c, look: { ...lookOf(c.name, c.from), ...c.format },
+// from?: its table, for lookOf, format?: overrides its look, links?: an address for each row, exact?: it shows all digits}.
+// The function marks gives the names of the columns of a row that have a red mark. The function silentSince gives the time of
+// a row's last reading, if its device has fallen silent.
+export function grid(id, caption, columns, rows, { marks = () => [], silentSince = () => undefined } = {}) {
+  const all = columns.map((c, i) => ({ ...c, look: { ...lookOf(c.name, c.from), ...(c.exact && { si_prefix: false }), ...c.format },
     side: isNumber(c.type) ? 'right' : undefined,
     decimals: isPlace(c.name) ? 5 : isNumber(c.type) ? places(rows.map((r) => r[i])) : 0 }));
-  const shown = all.map((c, i) => [c, i]).filter(([c]) => !c.hidden && !isOwnTime(columns, c));
+  const shown = all.map((c, i) => [c, i]).filter(([c]) => !c.hidden);
   if (phone.matches) shown.sort(([a], [b]) => Number(b.part === 'key') - Number(a.part === 'key'));
   const head = (c) => {
     const unit = c.look.unit && !c.look.si_prefix ? h('small', null, ' ' + c.look.unit) : null;
@@ -96,17 +108,18 @@ export function grid(id, caption, columns, rows, marks = () => []) {
   };
   const cell = (c, v, row, href) => {
     if (v instanceof Node) return h('td', { class: c.side, 'data-part': c.part }, v);
-    const late = behind(columns, c, row);
-    if (late > OLD) return h('td', { class: [c.side, 'old'].join(' ').trim(), title: 'Measured at ' + bothTimes(row[ownTime(columns, c)]) }, late > GONE ? '' : textOf(v, c));
+    const isKey = c.key || c.device_key;
+    const since = oldSince(columns, c, row) ?? (isKey ? undefined : silentSince(row));
     const { text, color } = mapped(c.look, v);
     const judged = color ?? tone(c.look, v, (name) => row[columns.findIndex((x) => x.name === name)]);
-    let words = text ?? textOf(v, c);
+    let words = c.exact ? exactWords(v, c, text) : text ?? textOf(v, c);
     const key = c.key ? c.name : c.device_key;
-    if (href || (key && v !== null)) {
+    if (href || (isKey && v !== null)) {
       words = h('a', { href: href ?? keyLink(key, v), class: marks(row).includes(c.name) ? 'marked' : undefined }, words);
     }
     if (c.most > 0 && v !== null) words = h('span', { class: 'bar', style: '--share: ' + (100 * Math.min(1, Number(v) / c.most)).toFixed(1) + '%' }, words);
-    return h('td', { class: [c.side, judged].join(' ').trim() || undefined, 'data-part': c.part, title: hint(v, c) }, words);
+    const classes = [c.side, since ? 'old' : judged, c.exact && 'exact', isTime(c.type) && 'time'].filter((name) => name).join(' ');
+    return h('td', { class: classes || undefined, 'data-part': c.part, title: since ? 'Measured at ' + bothTimes(since) : hint(v, c) }, words);
   };
   return h('div', { class: 'scroll', role: 'region', 'aria-label': caption, tabindex: '0' },
     h('table', null, h('thead', null, h('tr', null, shown.map(([c]) => head(c)))),
@@ -114,7 +127,19 @@ export function grid(id, caption, columns, rows, marks = () => []) {
 }
 
 // tableGrid is a grid with rows of the table t.
-export const tableGrid = (t, columns, rows, marks) => grid('rows:' + t.name, label(t.name), columns.map((c) => ({ ...c, from: t.name })), rows, marks);
+export const tableGrid = (t, columns, rows, options) => grid('rows:' + t.name, label(t.name), columns.map((c) => ({ ...c, from: t.name })), rows, options);
+
+// exactly makes columns show every value with all its digits.
+export const exactly = (columns) => columns.map((c) => ({ ...c, exact: true }));
+
+const LONG = 60; // characters from which a cell wraps
+
+// exactWords writes a cell with all its digits, and with the text that a dashboard gives to its code.
+function exactWords(v, c, text) {
+  const own = exactText(v, c);
+  if (text !== undefined) return `${text} (${own})`;
+  return own.length > LONG ? h('span', { class: 'long' }, own) : own;
+}
 
 // textOf writes a cell of a grid. With a prefix, each cell has its own unit.
 function textOf(v, c) {
@@ -133,6 +158,9 @@ function hint(v, { type, wall_time: isWall, zone }) {
 
 const severities = [['critical', 'page', 'emergency', 'error'], ['warning', 'warn'], ['info', 'notice']];
 export const rank = (a) => (severities.findIndex((names) => names.includes(String(a.by.severity).toLowerCase())) + 4) % 4; // unknown ones come last
+
+// toneOf is the colour of a firing alert.
+export const toneOf = (a) => ['bad', 'warn', 'warn', 'bad'][rank(a)];
 
 // keysOf names what an alert is about: its labels without those that every alert of the rule has.
 export const keysOf = (a) => Object.entries(a.by).filter(([name]) => name !== 'alertname' && name !== 'severity');
@@ -172,8 +200,9 @@ export function inAlarm(t, alerts, asked) {
 
 export const isBuiltIn = (a) => a.group === 'signalbox';
 
-// bySeverity puts what is active before what is over, then the user's own alerts and the severe first.
+// bySeverity puts what is active before what is over. Of the active alerts, the user's own that fire come first, and then the
+// built-in ones. Those may be why devices have no data, so they stand above such alerts. Within these groups, the severe are first.
 export function bySeverity(answer) {
-  const order = (a) => (fires(a) ? 0 : 8) + (isBuiltIn(a) ? 4 : 0) + rank(a);
-  return answer.alerts.toSorted((a, b) => order(a) - order(b)).concat(answer.resolved);
+  const group = (a) => (!fires(a) ? 3 : a.state === 'no-data' ? 2 : isBuiltIn(a) ? 1 : 0);
+  return answer.alerts.toSorted((a, b) => group(a) - group(b) || isBuiltIn(a) - isBuiltIn(b) || rank(a) - rank(b)).concat(answer.resolved);
 }

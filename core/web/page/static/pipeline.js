@@ -23,7 +23,7 @@ export async function pipelinePage(_, options) {
   return h('div', { class: 'page wide' }, h('h1', null, 'Pipeline'), h('div', null, notices(s)),
     h('section', { class: 'card' + (problems(s).length > 0 ? '' : ' strip') }, h('h2', null, 'Problems'),
       problemList(s)),
-    graphCard(s, tables, jobs, options), jobsCard(jobs), gapsCard(s.sink_gaps),
+    jobsCard(jobs), graphCard(s, tables, jobs, options), gapsCard(s.sink_gaps),
     agentCard(s.agents),
     card('Streams', 'completeness', grid('streams', 'Streams', names('stream', 'complete up to', 'agents', 'waiting for'),
       s.streams.map((x) => [x.stream, time(x.low_water), x.agents_complete + ' of ' + x.agents_expected, x.missing || '–']))),

@@ -1,5 +1,5 @@
 // @ts-check
-// The time range that all views share. It is in the URL: from=24h, from=today, or from=TIME&to=TIME.
+// The time range that all views share. It is in the URL: from=24h, from=today&zone=Europe/Vienna, or from=TIME&to=TIME.
 import { calendarNames, calendarRange, calendarStep, wallTime } from './calendar.js';
 import { keepFilters } from './filter.js';
 import { dateAndTime, label, plural, zoneName } from './format.js';
@@ -12,7 +12,7 @@ const DEFAULT_WINDOWS = 360; // of the finest table, in the default range
 
 export const presets = ['15m', '1h', '6h', '24h', '7d', '30d'];
 
-/** @typedef {{from: string, to?: string}} Bounds As in the URL and the API. */
+/** @typedef {{from: string, to?: string, zone?: string}} Bounds As in the URL and the API. */
 
 /**
  * @typedef {object} Range
@@ -29,18 +29,39 @@ export const lengthOf = (text) => (/^[1-9]\d{0,3}[mhd]$/.test(text) ? parseInt(t
 
 let fallback = '1h';
 let declared = false; // the dashboard sets the fallback
-/** @type {string | undefined} Of calendar ranges. */
-let zone;
+/** @type {string | undefined} The time_zone of the dashboard. */
+let dashboardZone;
 
-/** The time_zone of the dashboard, if it has one. */
-export const pageZone = () => zone;
+/** @type {Map<string, boolean>} */
+const checkedZones = new Map();
+
+/** @param {string} timeZone */
+function isZone(timeZone) {
+  if (!checkedZones.has(timeZone)) {
+    try {
+      checkedZones.set(timeZone, Boolean(new Intl.DateTimeFormat('en', { timeZone })));
+    } catch {
+      checkedZones.set(timeZone, false);
+    }
+  }
+  return checkedZones.get(timeZone);
+}
+
+/** The zone of the address or of the dashboard, if either has one. */
+export function pageZone() {
+  const named = optionsOf(location.hash).get('zone');
+  return named && isZone(named) ? named : dashboardZone;
+}
+
+/** The zone in which the days of a calendar range begin. */
+export const calendarZone = () => pageZone() ?? zoneName();
 
 /** @type {(dashboard: {range?: string, time_zone?: string} | undefined, tables: Table[]) => void} */
 export function setDefaultRange(dashboard, tables) {
   const windows = tables.map((t) => t.window_seconds).filter((seconds) => seconds > 0);
   const longest = windows.length > 0 ? Math.min(...windows) * 1000 * DEFAULT_WINDOWS : 0;
   declared = Boolean(dashboard?.range);
-  zone = dashboard?.time_zone || undefined;
+  dashboardZone = dashboard?.time_zone || undefined;
   fallback = dashboard?.range || presets.findLast((p) => lengthOf(p) <= Math.max(longest, units.h));
 }
 
@@ -58,12 +79,13 @@ export const between = (start, end) => ({
 /** @type {(from: string, to?: ?string) => ?Omit<Range, 'explicit'>} null if it is not valid. */
 function resolve(from, to) {
   const now = Date.now();
+  const zone = calendarZone();
   const name = from.replace(/[ _]/, '-');
   if (name === 'all' && !to) return { bounds: { from }, start: 0, end: now, past: false };
   if (calendarNames.includes(name) && !to) {
     const [start, end] = calendarRange(name, now, zone);
     const instants = end ? between(start, end) : { from: iso(start) };
-    return { bounds: { from: name }, instants, start, end: end ?? now, past: Boolean(end) };
+    return { bounds: { from: name, zone }, instants, start, end: end ?? now, past: Boolean(end) };
   }
   /** @param {string} text */
   const parse = (text) => {
@@ -85,17 +107,33 @@ export function currentRange(own) {
   return { ...(chosen ?? resolve(fallback)), explicit: chosen !== null };
 }
 
+/** Throws an error if the address names a range or a zone that does not exist. Showing another one would mislead. */
+export function checkRange() {
+  const options = optionsOf(location.hash);
+  /** @param {string} message */
+  const refuse = (message) => { throw Object.assign(new Error(message), { refused: true }); };
+
+  const [from, to, zone] = ['from', 'to', 'zone'].map((name) => options.get(name));
+  if (zone && !isZone(zone)) refuse(`The address has the time zone “${zone}”, which does not exist. Write it like Europe/Vienna.`);
+  if ((from || to) && !currentRange().explicit) {
+    refuse(`The address has no valid time range: from=${from ?? ''}${to ? ', to=' + to : ''}. `
+      + 'Write a duration such as 24h, a name such as yesterday, or times such as 2026-03-03T07:00Z, the earlier one first.');
+  }
+}
+
 /**
  * For /v1/query. A range that nobody chose gives way to a query's time condition.
  * @type {(own?: string) => Record<string, string>}
  */
 export function rangeParams(own) {
   const { bounds, instants = bounds, explicit } = currentRange(own);
+  const zone = pageZone();
   return { ...instants, ...(zone && { zone }), ...(!explicit && !declared && { range: 'default' }) };
 }
 
 /** @type {(range: Range, direction: number) => ?Bounds} The period before or after a range of whole days. */
 export function adjacentPeriod({ bounds, start, end }, direction) {
+  const zone = calendarZone();
   const period = calendarStep({ name: bounds.from, start, end }, direction, zone);
   if (!period) return null;
   const now = Date.now();
@@ -103,15 +141,14 @@ export function adjacentPeriod({ bounds, start, end }, direction) {
     const [first, next] = calendarRange(from, now, zone);
     return String(calendarStep({ name: from, start: first, end: next ?? now }, 0, zone)) === String(period);
   });
-  if (name) return { from: name };
+  if (name) return { from: name, zone };
   return period[0] < now ? between(period[0], period[1]) : null;
 }
 
 /** @type {(answer: {utc_days?: boolean}, own?: string) => string} Says so if a panel's days are not the page's. */
 export function utcDaysNote(answer, own) {
-  const { start, end, instants } = currentRange(own);
-  const shown = zone ?? (instants ? undefined : zoneName());
-  const differs = [start, (start + end) / 2, end].some((ms) => wallTime(ms, shown) !== ms);
+  const { start, end } = currentRange(own);
+  const differs = [start, (start + end) / 2, end].some((ms) => wallTime(ms, calendarZone()) !== ms);
   return answer.utc_days && differs ? 'Days are in UTC' : '';
 }
 
@@ -122,21 +159,26 @@ export function presetName(preset) {
 }
 
 /** @param {Range} range Names the zone of a calendar range, if times are shown in another. */
-export const zoneNote = ({ instants }) => (instants && zone && zone !== zoneName() ? ` (${zone})` : '');
+export const zoneNote = ({ instants }) => (instants && calendarZone() !== zoneName() ? ` (${calendarZone()})` : '');
+
+/** @type {(range: Range) => boolean} Whether it has a name, and moves with the clock. */
+export const isRelative = ({ bounds, instants }) => Boolean(instants || lengthOf(bounds.from));
+
+/** @param {Range} range Its start and its end, in the zone in which times are shown. */
+export function rangeDates({ bounds, start, end, past }) {
+  const [from, to] = [start, end].map((ms) => dateAndTime(ms).slice(0, end - start < 600000 ? 19 : 16));
+  return from + ' – ' + (bounds.to || past ? to.replace(from.slice(0, 11), '') : 'now');
+}
 
 /** @param {Range} range */
-export function rangeName({ bounds, instants, start, end }) {
-  if (instants || lengthOf(bounds.from) || bounds.from === 'all') return presetName(bounds.from);
-  const [from, to] = [start, end].map((ms) => dateAndTime(ms).slice(0, end - start < 600000 ? 19 : 16));
-  return from + ' – ' + (bounds.to ? to.replace(from.slice(0, 11), '') : 'now');
-}
+export const rangeName = (range) => (isRelative(range) || range.bounds.from === 'all' ? presetName(range.bounds.from) : rangeDates(range));
 
 /** @type {(address: string, bounds: Bounds) => string} */
 export function withRange(address, bounds) {
   const options = optionsOf(address);
-  for (const name of ['span', 'to']) options.delete(name);
+  for (const name of ['span', 'to', 'zone']) options.delete(name);
   for (const [name, v] of Object.entries(bounds)) options.set(name, v);
-  return (address.split('?')[0] || '#/') + '?' + String(options).replaceAll('%3A', ':');
+  return (address.split('?')[0] || '#/') + '?' + String(options).replaceAll('%3A', ':').replaceAll('%2F', '/');
 }
 
 /** @param {Bounds} bounds */
@@ -144,10 +186,15 @@ export function setRange(bounds) {
   location.hash = withRange(location.hash, bounds);
 }
 
-/** @type {(address: string) => string} Adds the filters to an address, and the selected range if it has none. */
+/**
+ * Adds the filters to an address, and the selected range if it has none. The page of a device also takes over the range
+ * that the dashboard declares.
+ * @type {(address: string) => string}
+ */
 export function keepRange(address) {
   const range = currentRange();
-  return keepFilters(range.explicit && !optionsOf(address).has('from') ? withRange(address, range.bounds) : address);
+  const carries = range.explicit || (declared && address.startsWith('#/key/'));
+  return keepFilters(carries && !optionsOf(address).has('from') ? withRange(address, range.bounds) : address);
 }
 
 /** @type {(started: string, ended?: ?string) => Bounds} A range that shows an episode and what led to it. */

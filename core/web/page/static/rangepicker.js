@@ -4,7 +4,8 @@ import { calendarNames } from './calendar.js';
 import { h, showDialog } from './dom.js';
 import { dateAndTime, instant, zoneName } from './format.js';
 import {
-  adjacentPeriod, between, currentRange, lengthOf, presetName, presets, rangeName, setRange, withRange, zoneNote,
+  adjacentPeriod, between, calendarZone, currentRange, isRelative, lengthOf, presetName, presets, rangeDates, rangeName, setRange,
+  withRange, zoneNote,
 } from './range.js';
 /** @import { Bounds } from './range.js' */
 
@@ -35,7 +36,32 @@ export function rangeHeading(...title) {
       rangeName(range) + zoneNote(range)),
     button('›', 'Later', () => setRange(later), !range.past),
     button('−', 'Widen the time range', () => setRange(moved(start - length / 2, end + length / 2))),
-    range.past && button('↻', 'Refresh', () => dispatchEvent(new Event('redraw')))));
+    range.past && button('↻', 'Refresh', () => dispatchEvent(new Event('redraw')))),
+  h('p', { class: 'period' }, h('span', { id: 'dates' }, isRelative(range) && rangeDates(range) + ' ', zoneName()),
+    h('button', { type: 'button', 'aria-haspopup': 'dialog', onclick: offerLinks }, 'Copy link')));
+}
+
+/** @type {(title: string, bounds: Bounds) => Element} */
+function linkField(title, bounds) {
+  const href = new URL(withRange(location.hash, bounds), location.href).href;
+  const field = h('input', { readonly: true, value: href, 'aria-label': title });
+  /** @param {{currentTarget: Element}} event */
+  const onclick = async ({ currentTarget: button }) => {
+    field.select();
+    // Without TLS, a browser offers no clipboard, but it still copies a selection.
+    const copied = await navigator.clipboard?.writeText(href).then(() => true, () => false) || document.execCommand('copy');
+    button.textContent = copied ? 'Copied' : 'Press Ctrl + C';
+  };
+  return h('div', null, h('p', null, title), h('div', { class: 'tools link' }, field, h('button', { type: 'button', onclick }, 'Copy')));
+}
+
+function offerLinks() {
+  const range = currentRange();
+  const fixed = { ...range, bounds: between(range.start, range.end) };
+  showDialog({ 'aria-label': 'Copy link' }, h('h2', null, 'Copy link'),
+    linkField(`Fixed times: ${rangeDates(fixed)} ${zoneName()}`, fixed.bounds),
+    !range.bounds.to && linkField(`Moves with the clock: ${rangeName(range)}${zoneNote(range)}`, range.bounds),
+    h('form', { method: 'dialog' }, h('button', null, 'Close')));
 }
 
 function openDialog() {
@@ -51,6 +77,8 @@ function openDialog() {
     dialog.close();
     setRange(bounds);
   };
+  /** @param {string} from */
+  const choosePreset = (from) => choose(lengthOf(from) ? { from } : { from, zone: calendarZone() });
   /** @param {Event} event */
   const onsubmit = (event) => {
     event.preventDefault();
@@ -61,7 +89,7 @@ function openDialog() {
   const dialog = showDialog({ 'aria-label': 'Time range' }, h('h2', null, 'Time range', h('small', null, zoneName())),
     h('div', { class: 'presets' },
       [...presets, ...calendarNames].map((p) =>
-        h('button', { type: 'button', onclick: () => choose({ from: p }) }, presetName(p)))),
+        h('button', { type: 'button', onclick: () => choosePreset(p) }, presetName(p)))),
     h('form', { class: 'dates', onsubmit }, h('label', null, 'From', from), h('label', null, 'To', to), error,
       h('div', { class: 'tools' }, h('button', { class: 'main' }, 'Apply'),
         h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel'))));

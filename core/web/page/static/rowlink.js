@@ -1,8 +1,7 @@
 // @ts-check
 // Table panels with link: each row opens a dashboard, with variables and a time range from its cells.
 import { momentOf, wallTime } from './calendar.js';
-import { allTemplates } from './look.js';
-import { isOwnTime } from './parts.js';
+import { templateLink, templateNamed } from './look.js';
 import { between, pageZone } from './range.js';
 /** @import { Column, Link } from './types.js' */
 
@@ -44,8 +43,8 @@ function endOfPeriod(v, c) {
   return momentOf(wall.getTime(), zone);
 }
 
-/** @type {(link: Link, title: string, columns: Column[], row: any[]) => string | undefined} */
-function addressOf(link, title, columns, row) {
+/** @type {(link: Link, page: string, columns: Column[], row: any[]) => string | undefined} */
+function addressOf(link, page, columns, row) {
   /** @type {(name?: string) => [any, Column]} */
   const cell = (name) => {
     const at = columns.findIndex((c) => name && same(c.name, name));
@@ -72,7 +71,7 @@ function addressOf(link, title, columns, row) {
     if (value === null) return undefined; // the dashboard would show its default, which is about another row
     options.set('var-' + variable, value);
   }
-  return '#/page/' + encodeURIComponent(title) + (options.size > 0 ? '?' + options : '');
+  return page + (options.size > 0 ? '?' + options : '');
 }
 
 /**
@@ -80,13 +79,13 @@ function addressOf(link, title, columns, row) {
  * @type {<C extends Column & {hidden?: boolean}>(link: Link | undefined, columns: C[], rows: any[][]) => C[]}
  */
 export function withLinks(link, columns, rows) {
-  const target = link && allTemplates().find((t) => same(t.name ?? 'main', link.page));
+  const target = link && templateNamed(link.page);
   if (!target) return columns;
 
   const missing = namesIn(link).find((name) => !columns.some((c) => same(c.name, name)));
   if (missing) throw new Error(`link needs the column ${missing}`);
 
-  const links = rows.map((row) => addressOf(link, target.title, columns, row));
-  const first = columns.find((c) => !c.hidden && !isOwnTime(columns, c));
+  const links = rows.map((row) => addressOf(link, templateLink(target), columns, row));
+  const first = columns.find((c) => !c.hidden);
   return columns.map((c) => (c === first ? { ...c, links } : c));
 }

@@ -1,30 +1,34 @@
 // The list of tables, and the page of one table. What is searched, sorted and filtered is in the address, so that it can be shared.
-import { csvLink, get, query, queryNow, quoteName, quoteText } from './api.js';
+import { csvLink, get, query, queryNow, quoteName } from './api.js';
 import { overTime } from './chart.js';
+import { problemsOfTable, remarksOn } from './conditions.js';
 import { h } from './dom.js';
 import { addButton, changesLink, withEditButtons } from './editrow.js';
-import { instant, isNumber, isTime, label, number, plural, time } from './format.js';
+import { isNumber, isTime, label, number, plural, time } from './format.js';
 import { titleOf } from './look.js';
 import { whyNotDrawn } from './map.js';
-import { card, choices, grid, inAlarm, keyNames, measuresOf, remark, rowLimit, rowsThatFit, showMore, tableGrid, tableLink,
+import { card, choices, exactly, grid, inAlarm, keyNames, measuresOf, remark, rowLimit, rowsThatFit, showMore, tableGrid, tableLink,
   withOption } from './parts.js';
-import { whyEmpty } from './empty.js';
+import { nothingDeclared, whyEmpty } from './empty.js';
 import { download, failure, queryRange, rangeCSV } from './panel.js';
 import { currentRange, followsRange } from './range.js';
 import { rangeHeading } from './rangepicker.js';
 import { filtered, unfilteredIn } from './filter.js';
 import { grant, loadStatus } from './session.js';
-
-const operators = { eq: ['=', '='], ne: ['≠', '<>'], gt: ['>', '>'], ge: ['≥', '>='], lt: ['<', '<'], le: ['≤', '<='] };
+import { silentSinceInTable } from './silentdevices.js';
+import { operators, whereClause } from './tablefilter.js';
 
 export async function tableList() {
-  const tables = await get('v1/tables?age=1');
+  const [tables, status] = await Promise.all([get('v1/tables?age=1'), loadStatus()]);
+  if (tables.length === 0) return h('div', { class: 'page wide' }, h('h1', null, 'Tables'), card('No tables yet', '', nothingDeclared()));
+
+  const mark = (t) => problemsOfTable(t.name, status).map((c) => h('span', { class: 'badge warn', title: c.message }, label(c.code)));
   const hidden = tables.some((t) => t.restricted);
   const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows in memory', type: 'bigint', hidden },
     { name: 'live readings since restart', type: 'bigint', hidden }, { name: 'watermark', hidden }, { name: 'columns' }];
   const kinds = { stream: 'stream', static: 'static table', streaming: 'streaming table' };
   return h('div', { class: 'page wide' }, h('h1', null, 'Tables'), card('Catalog', 'streams, static tables and streaming tables', grid('tables', 'Tables', columns, tables.map((t) =>
-    [h('a', { href: tableLink(t.name) }, t.name), kinds[t.kind] + (t.suspended ? ', suspended' : ''), ...(t.kind === 'stream' ? [null, t.readings] : [t.rows, null]),
+    [h('span', { class: 'badges' }, h('a', { href: tableLink(t.name) }, t.name), mark(t)), kinds[t.kind] + (t.suspended ? ', suspended' : ''), ...(t.kind === 'stream' ? [null, t.readings] : [t.rows, null]),
       time(t.watermark), h('span', { class: 'words' }, t.columns.map((c) => c.name).join(', '))]))),
   !grant() && card('System tables', '', grid('system', 'System tables', [{ name: 'name' }, { name: 'description' }], [
     ['$rejected', 'all rejected readings, with reasons'], ...tables.filter((t) => t.kind === 'stream').flatMap((t) =>
@@ -36,13 +40,26 @@ export async function tableList() {
 // tablePage shows rows of a table; options are those of the address: q, by, desc, column, op, value, rows.
 export async function tablePage(name, options) {
   const [tables, status, { alerts }] = await Promise.all([get('v1/tables?age=1'), loadStatus(), get('v1/alerts?age=1')]);
-  const t = tables.find((x) => x.name === name) ?? await systemTable(name, tables);
+  const declared = tables.find((x) => x.name === name);
+  const job = !declared && !grant() && (await get('v1/jobs')).jobs.find((j) => j.tables.includes(name));
+  if (job) {
+    return h('div', { class: 'page wide' }, h('h1', null, label(name)), card('Being backfilled', '',
+      h('p', { id: 'backfill' }, `The table appears here when its backfill is done. Job ${job.id} is ${job.phase}: ${job.percent} %.`)));
+  }
+
+  const t = declared ?? await systemTable(name, tables);
   const title = h('h1', null, label(t.name));
   const suspended = t.suspended ? h('p', { class: 'bad' }, 'This table is suspended: ', t.suspended, '.') : null;
-  const where = conditions(t, options);
+  let where = '';
+  let unreadable;
+  try {
+    where = whereClause(t, options);
+  } catch (error) {
+    unreadable = h('p', { class: 'failure', role: 'alert' }, error.message);
+  }
   const sql = 'SELECT * FROM ' + quoteName(t.name) + where + order(t, options);
   let kept = true;
-  const rows = await rowsOf(t, { sql, where, options }, { tables, status, alerts }).catch((error) => {
+  const rows = unreadable ?? await rowsOf(t, { sql, where, options }, { tables, status, alerts }).catch((error) => {
     kept = !error.message.includes('STREAM_NOT_KEPT');
     return failure(error);
   });
@@ -51,8 +68,9 @@ export async function tablePage(name, options) {
   const csv = t.kind === 'stream' && t.time_series && !where && !options.has('by')
     ? filtered('v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...instants }))
     : (followsRange(t) ? rangeCSV : csvLink)(sql);
-  return h('div', { class: 'page wide' }, followsRange(t) ? rangeHeading(title) : title, shapeNote(t), mapNote(t, tables), suspended,
-    kept && [plotCard(t, options, where, keyNames(tables)), h('section', { class: 'card' }, tools(t, options, csv), rows)],
+  return h('div', { class: 'page wide' }, followsRange(t) ? rangeHeading(title) : title, shapeNote(t), mapNote(t, tables),
+    h('div', null, suspended, remarksOn(t, status)),
+    kept && [plotCard(t, options, where, keyNames(tables)), h('section', { class: 'card' }, tools(t, options, !unreadable && csv), rows)],
     t.kind === 'stream' && !t.restricted && streamCard(t, status), definition(t));
 }
 
@@ -80,11 +98,12 @@ async function rowsOf(t, { sql, where, options }, { tables, status, alerts }) {
     : (await run('SELECT count(*) FROM (SELECT 1 FROM ' + quoteName(t.name) + where + ' LIMIT ' + MOST_COUNTED + ')')).rows[0][0];
   const part = count > rows.length ? number(rows.length) + ' of ' + (count === MOST_COUNTED ? 'at least ' : '') : '';
   const keys = keyNames(tables);
-  const columns = t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) }));
+  const columns = exactly(t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) })));
+  const silentSince = await silentSinceInTable(t, tables, columns);
   const empty = () => (where ? ['No rows match. ', h('a', { href: tableLink(t.name) }, 'Clear the filters')] : whyEmpty(t, tables, status));
   return [h('p', { class: 'soft', id: 'count' }, part + plural(count, 'row')), remark(unfilteredIn({ notice })),
     rows.length === 0 ? h('p', { class: 'empty' }, empty())
-      : tableGrid(t, ...withEditButtons(t, columns, rows), inAlarm(t, alerts, t.columns.map((c) => c.name))),
+      : tableGrid(t, ...withEditButtons(t, columns, rows), { marks: inAlarm(t, alerts, t.columns.map((c) => c.name)), silentSince }),
     addButton(t), changesLink(t),
     count > rows.length && showMore(tableLink(t.name), options, limit + step)];
 }
@@ -125,21 +144,6 @@ function streamCard(t, status) {
   h('p', { class: 'empty' }, 'See also ', h('a', { href: tableLink(t.name + '$rejected') }, 'rejected readings'), ' and ', h('a', { href: tableLink(t.name + '$late') }, 'late readings'), '.'));
 }
 
-function conditions(t, options) {
-  const out = [];
-  const search = options.get('q')?.trim().toLowerCase();
-  if (search) out.push("contains(lower(concat_ws(' ', " + t.columns.map((c) => 'CAST(' + quoteName(c.name) + ' AS STRING)').join(', ') + ')), ' + quoteText(search) + ')');
-  const column = t.columns.find((c) => c.name === options.get('column'));
-  const value = options.get('value')?.trim();
-  if (column && value) out.push(quoteName(column.name) + ' ' + (operators[options.get('op')] ?? operators.eq)[1] + ' ' + literal(column, value));
-  return out.length > 0 ? ' WHERE ' + out.join(' AND ') : '';
-}
-
-function literal({ type, wall_time: isWall }, value) {
-  if (isNumber(type) && /^-?\d+(\.\d+)?$/.test(value)) return value;
-  return isTime(type) ? 'TIMESTAMP ' + quoteText(isWall ? value : instant(value)) : quoteText(value);
-}
-
 function order(t, options) {
   const by = t.columns.find((c) => c.name === options.get('by'));
   if (by) return ' ORDER BY ' + quoteName(by.name) + (options.has('desc') ? ' DESC' : '');
@@ -174,5 +178,5 @@ function tools(t, options, csv) {
       choice('op', 'Comparison', Object.entries(operators).map(([v, [sign]]) => [v, sign])),
       h('input', { name: 'value', placeholder: 'Value', 'aria-label': 'Value to compare with', value: options.get('value') ?? '' })),
     h('button', { class: 'main' }, 'Filter'),
-    download(csv, t.name));
+    csv && download(csv, t.name));
 }

@@ -3,6 +3,7 @@ import { get, query, quoteText } from './api.js';
 import { h, showDialog } from './dom.js';
 import { number, plural, time } from './format.js';
 import { card, grid } from './parts.js';
+import { may } from './session.js';
 
 const SYSTEM = 'signalbox'; // the set of what comes with the program
 const spans = { '1 day': 'the last day', '7 days': 'the last week', '30 days': 'the last 30 days' };
@@ -12,7 +13,7 @@ const times = (n) => (n === 0 ? 'never' : n === 1 ? 'once' : number(n) + ' times
 export async function rulesCard() {
   const { rows } = await query("SELECT name, text FROM `$declarations` WHERE kind = 'alert' AND declared_by <> " + quoteText(SYSTEM) + ' ORDER BY name');
   if (rows.length === 0) return card('Rules', '', h('p', { class: 'empty' }, 'No rules. Define them in YAML and load them with signalbox apply.'));
-  return card('Rules', 'preview a change against history', grid('rules', 'Rules', [{ name: 'rule' }, { name: 'condition' }, { name: '' }], rows.map(([name, text]) =>
+  return card('Rules', may('admin') && 'preview a change against history', grid('rules', 'Rules', [{ name: 'rule' }, { name: 'condition' }, { name: '', hidden: !may('admin') }], rows.map(([name, text]) =>
     [name, /^\s*expr: (.*)$/m.exec(text)?.[1] ?? /absent_for: .*/.exec(text)?.[0] ?? '', h('button', { type: 'button', onclick: () => tryRule(name, text) }, 'Preview a change')])));
 }
 

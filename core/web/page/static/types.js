@@ -9,6 +9,8 @@
  * @property {boolean} [wall_time] Values are what a clock shows, written as UTC.
  * @property {string} [zone] Of a wall time, or of local periods.
  * @property {boolean} [period_end] Values label the end of their bucket.
+ * @property {boolean} [newest_time] It is the time of the newest reading of its row.
+ * @property {string} [time_column] The column that says when this value was measured.
  * @property {string} [period] Of the bucket that a value labels, as PT900S or P1D.
  */
 
@@ -48,6 +50,7 @@
  * @property {Column[]} columns
  * @property {string[]} key
  * @property {string[]} entity
+ * @property {string[]} reads
  * @property {string} [edit_role] Who may edit its rows.
  * @property {string} [source] From which its rows are polled.
  * @property {number} rows
@@ -57,6 +60,7 @@
  * @property {boolean} [time_series]
  * @property {boolean} [windowed]
  * @property {number} [window_seconds]
+ * @property {number} [state_ttl_seconds] How long the row of a silent device stays.
  */
 
 /**
@@ -73,7 +77,18 @@
  * @property {string} value
  * @property {string} [reason]
  * @property {{by: string, why?: string}} [acknowledged]
- * @property {{until: string}} [silenced]
+ * @property {Silence} [silenced]
+ */
+
+/**
+ * @typedef {object} Silence
+ * @property {number} id
+ * @property {string} match
+ * @property {string} since
+ * @property {string} until
+ * @property {boolean} [scheduled] It has not started yet.
+ * @property {string} by
+ * @property {string} [why]
  */
 
 /**
@@ -237,6 +252,7 @@
  * @property {{table: string, sink: string, to: string}[]} [destinations]
  * @property {{busy: number, queries: QueryStatus[]}} [processing]
  * @property {{kind: string, name: string, why: string}[]} [suspended]
+ * @property {import('./conditions.js').Condition[]} [conditions]
  * @property {{table: string, rows: number, command: string, repairing?: boolean}[]} [missed]
  */
 

@@ -144,7 +144,8 @@ function openSelector(v, title, variables) {
     if (event.key !== 'Enter' || matching().length === 0) return;
     event.preventDefault();
     const exact = matching().filter((o) => o.text.length === search.value.trim().length);
-    choose(search.value.trim() ? [exact[0] ?? matching()[0]] : picked);
+    const found = search.value.trim() ? [exact[0] ?? matching()[0]] : [];
+    choose(v.multiple || found.length === 0 ? new Set([...picked, ...found]) : found);
   };
   const search =
     h('input', { type: 'search', placeholder: 'Search', 'aria-label': 'Search', oninput: showMatches, onkeydown });

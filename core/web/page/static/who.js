@@ -1,22 +1,25 @@
+// @ts-check
 // Who is logged in, with the way out.
-
 import { get } from './api.js';
-import { fetchOnceStarted } from './started.js';
+import { h, showMessage } from './dom.js';
 
 const RENEW_EVERY = 3600000; // ms
 
-// If this fails, the page itself says that the node is unreachable.
-const me = await fetchOnceStarted('v1/login').then((response) => response.json()).catch(() => ({}));
-if (me.name && !me.open) {
-  const out = document.createElement('button');
-  out.type = 'button';
-  out.textContent = 'Log out';
-  out.title = me.name + ' has the role ' + me.role;
-  out.onclick = async () => {
+async function logOut() {
+  try {
     await get('v1/logout', { method: 'POST' });
     location.replace('login.html');
-  };
-  document.querySelector('.switches').append(out);
+  } catch (error) {
+    showMessage('You are still signed in', error.message + '. Try again before you leave this device.', 'bad');
+  }
+}
+
+/** @param {{name: string, role: string}} me */
+export function showUser(me) {
+  const title = me.name + ' has the role ' + me.role;
+  document.querySelector('.switches').append(h('span', { id: 'user' }, me.name),
+    h('button', { type: 'button', title, onclick: logOut }, 'Log out'));
+
   const renew = () => get('v1/login/renew', { method: 'POST' }).catch(() => {}); // there are two weeks to try again
   renew();
   setInterval(renew, RENEW_EVERY);

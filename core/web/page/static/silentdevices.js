@@ -1,0 +1,134 @@
+// @ts-check
+// Which devices in a table of latest values have fallen silent. Maps, tiles and tables show their values as old.
+//
+// A device is silent if its last reading is older than a few of its own reporting intervals, as for a gap in a chart. The
+// interval comes from its readings in history. A wrong estimate only shows or omits an age: no value is hidden.
+import { query, quoteName, quoteText } from './api.js';
+import { throttled } from './panel.js';
+/** @import { Column, Table } from './types.js' */
+
+const MINUTE = 60000;
+const FRESH = MINUTE; // a younger reading is never old
+const MISSED = 4; // intervals
+const WITHOUT_INTERVAL = 5 * MINUTE; // the age from which a reading is old if history does not show an interval
+const MIN_LOOKBACK = 10 * MINUTE; // before a device's last reading
+const MAX_LOOKBACK = 26 * 60 * MINUTE; // enough for a daily reading
+const MAX_DEVICES = 25000;
+const DEVICES_PER_QUERY = 500;
+const REMEMBER = 60 * MINUTE; // an interval
+const PAUSE = 20000; // ms between two searches of a stream's history
+const PATIENCE = 1500; // ms that a page waits for such a search
+
+/** @type {(age: number, interval?: number) => boolean} Both are in ms. */
+export const isOverdue = (age, interval) => age > (interval ? Math.max(FRESH, MISSED * interval) : WITHOUT_INTERVAL);
+
+/** @type {(values: any[]) => string} Identifies a device by the values of its key columns. */
+export const deviceID = (values) => JSON.stringify(values.map(String));
+
+/** @typedef {{next: number, search?: Promise<void>, intervals: Map<string, {ms?: number, until: number}>}} Memory */
+
+/** @type {Map<string, Memory>} By stream and key columns. */
+const memories = new Map();
+
+/** @type {(row: any[]) => string} Of a row that has the key of a device, and then one more value. */
+const idOf = (row) => deviceID(row.slice(0, -1));
+
+/** @type {(stream: Table, keys: string[], devices: any[][], since: number) => Promise<Map<string, number>>} In ms, by deviceID. */
+async function meanIntervals(stream, keys, devices, since) {
+  const time = quoteName(stream.time);
+  const isText = stream.columns.find((c) => c.name === keys[0]).type === 'string'; // without a cast, storage can skip other devices
+  const first = isText ? quoteName(keys[0]) : `CAST(${quoteName(keys[0])} AS STRING)`;
+  const q = `SELECT ${keys.map(quoteName).join(', ')}, (unix_millis(max(${time})) - unix_millis(min(${time})))`
+    + ` / nullif(approx_count_distinct(unix_seconds(${time})) - 1, 0) FROM ${quoteName(stream.name)}`
+    + ` WHERE ${time} >= timestamp_millis(${since}) AND ${first} IN (${devices.map((row) => quoteText(String(row[0]))).join(', ')})`
+    + ' GROUP BY ALL';
+
+  const { rows } = await throttled({ q }).catch(() => ({ rows: [] })); // history may be off, or too long to search
+  return new Map(rows.filter((row) => row.at(-1) !== null).map((row) => [idOf(row), row.at(-1)]));
+}
+
+/** @type {(stream: Table, keys: string[], devices: any[][], memory: Memory) => Promise<void>} A row ends with its time. */
+async function measure(stream, keys, devices, memory) {
+  const now = Date.now();
+  const oldest = Math.min(...devices.map((row) => Date.parse(row.at(-1))));
+  const found = await meanIntervals(stream, keys, devices, oldest - MIN_LOOKBACK);
+  const rare = devices.filter((row) => !found.has(idOf(row))); // only these need the long search
+  const foundLater = rare.length > 0 ? await meanIntervals(stream, keys, rare, oldest - MAX_LOOKBACK) : new Map();
+
+  for (const id of devices.map(idOf)) memory.intervals.set(id, { ms: found.get(id) ?? foundLater.get(id), until: now + REMEMBER });
+  memory.next = Date.now() + Math.max(PAUSE, 10 * (Date.now() - now));
+}
+
+/** @type {(keys: Column[], devices: any[][], tables: Table[]) => Promise<Memory['intervals']>} As far as they are known. */
+async function intervalsOf(keys, devices, tables) {
+  const names = keys.map((c) => c.device_key ?? c.name);
+  const stream = tables.find((t) => t.kind === 'stream' && t.time && names.every((name) => t.columns.some((c) => c.name === name)));
+  if (!stream) return new Map();
+
+  const name = [stream.name, ...names].join();
+  if (!memories.has(name)) memories.set(name, { next: 0, intervals: new Map() });
+  const memory = memories.get(name);
+  const unknown = devices.filter((row) => !(memory.intervals.get(idOf(row))?.until > Date.now()));
+  if (unknown.length > 0 && Date.now() >= memory.next) {
+    memory.next = Infinity;
+    memory.search = Promise.race([measure(stream, names, unknown.slice(0, DEVICES_PER_QUERY), memory),
+      new Promise((resolve) => setTimeout(resolve, PATIENCE))]);
+  }
+
+  await memory.search;
+  return memory.intervals;
+}
+
+/** @type {(t: Table, tables: Table[]) => Table[]} The streams behind a table. A user with a scope is not told which. */
+function streamsOf(t, tables) {
+  const reached = new Set([t]);
+  for (const x of reached) {
+    for (const input of tables.filter((y) => x.reads.some((name) => name.toLowerCase() === y.name.toLowerCase()))) reached.add(input);
+  }
+  return reached.size > 1 ? [...reached] : tables;
+}
+
+/** @type {(t: Table, tables: Table[]) => Promise<Map<string, string>>} The time of each one's last reading, by deviceID of t.entity. */
+export async function silentDevices(t, tables) {
+  const times = t.columns.filter((c) => c.newest_time);
+  const time = times.find((c) => c.name === t.time) ?? times[0];
+  if (t.table_kind !== 'latest' || !time || t.entity.length === 0) return new Map();
+
+  const { rows } = await query(`SELECT ${[...t.entity, time.name].map(quoteName).join(', ')} FROM ${quoteName(t.name)}`
+    + ` WHERE ${quoteName(time.name)} < now() - INTERVAL ${FRESH / 1000} SECONDS ORDER BY ${quoteName(time.name)} DESC LIMIT ${MAX_DEVICES}`);
+  const keys = t.entity.map((name) => t.columns.find((c) => c.name === name));
+  const intervals = await intervalsOf(keys, rows, streamsOf(t, tables));
+
+  /** @type {[string, string][]} */
+  const candidates = rows.map((row) => [idOf(row), row.at(-1)]);
+  return new Map(candidates.filter(([id, stamp]) => isOverdue(Date.now() - Date.parse(stamp), intervals.get(id)?.ms)));
+}
+
+/**
+ * Returns a function that gives the time of the last reading for a row of t whose device is silent.
+ * @type {(t: Table, tables: Table[], columns: {name: string}[]) => Promise<(row: any[]) => string | undefined>}
+ */
+export async function silentSinceInTable(t, tables, columns) {
+  const silent = await silentDevices(t, tables);
+  const ordinals = t.entity.map((name) => columns.findIndex((c) => c.name === name));
+  return (row) => (silent.size > 0 ? silent.get(deviceID(ordinals.map((i) => row[i]))) : undefined);
+}
+
+/** @type {(answer: {range?: import('./types.js').RangeReport}, tables: Table[]) => Table[]} Those that a query has read. */
+export function latestTablesIn({ range }, tables) {
+  const names = (range?.tables ?? []).map((t) => t.name.toLowerCase());
+  return tables.filter((t) => t.kind === 'streaming' && t.table_kind === 'latest' && names.includes(t.name.toLowerCase()));
+}
+
+/**
+ * The same as silentSinceInTable for the answer to any query. It finds the device by the columns that copy its key.
+ * @type {(answer: import('./types.js').Rows, tables: Table[]) => Promise<(row: any[]) => string | undefined>}
+ */
+export async function silentSinceInAnswer(answer, tables) {
+  const lookups = await Promise.all(latestTablesIn(answer, tables).map((t) => {
+    /** @param {Column} c */
+    const ownName = (c) => ({ name: t.columns.find((x) => c.device_key && x.device_key === c.device_key)?.name });
+    return silentSinceInTable(t, tables, answer.columns.map(ownName));
+  }));
+  return (row) => lookups.map((lookup) => lookup(row)).find((stamp) => stamp);
+}
