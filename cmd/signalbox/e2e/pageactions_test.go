@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -106,5 +108,56 @@ func TestActionsDoWhatTheyName(t *testing.T) {
 
 	if p := b.complaints(); len(p) > 0 {
 		t.Errorf("the browser complains: %s", strings.Join(p, "; "))
+	}
+}
+
+func TestEndingASilencePagesNobodyForAnAcknowledgedAlert(t *testing.T) {
+	suite.Part(t, "browser")
+	t.Parallel()
+	hook := newWebhook(t)
+	c, send := shopOf(t, map[string]string{"cold.sql": coldRoom["cold.sql"], "rules.yaml": `
+groups: [{name: g, rules: [{alert: Warm, from: freezers, expr: celsius > 0, by: [freezer]}]}]
+receivers: [{name: hook, wait: 0s, match: [alertname=Warm], url: '` + hook.url + `'}]`}, "freezers,freezer=seen celsius=1\n")
+	pages := func(freezer string) (n int) {
+		for _, a := range hook.of("Warm") {
+			if a.Labels["freezer"] == freezer {
+				n++
+			}
+		}
+		return n
+	}
+	awaitPage := func(freezer string) {
+		eventually(t, "a page for "+freezer, func(context.Context) error {
+			if pages(freezer) == 0 {
+				return errors.New("none")
+			}
+			return nil
+		})
+	}
+	awaitPage("seen")
+
+	b := openBrowser(t, c.url(0))
+	confirm := func() {
+		b.clickText(t, "dialog button.main", "")
+		b.until(t, `!document.querySelector('dialog')`)
+	}
+	b.open(t, "/alerts")
+	b.clickText(t, ".bulk label", "Select")
+	b.clickText(t, ".bulk button", "Acknowledge")
+	confirm()
+	b.clickText(t, "main .heading button", "New silence")
+	b.fill(t, "match", "alertname=Warm")
+	confirm()
+
+	send("freezers,freezer=unseen celsius=1\n")
+	b.shows(t, "/alerts?state=silenced", "h2", "Silenced2")
+	b.clickText(t, "summary", "silence")
+	b.clickText(t, "#silences button", "")
+	confirm()
+
+	// The end of the silence concerns both alerts at once, so a second page for the first would not come later.
+	awaitPage("unseen")
+	if n := pages("seen"); n != 1 {
+		t.Errorf("%d pages for the acknowledged alert, want 1", n)
 	}
 }
