@@ -189,6 +189,10 @@ func namesNextPage(name string, value json.RawMessage) bool {
 	if slices.Contains([]string{"null", "false", "0", `""`}, string(value)) {
 		return false
 	}
+	var link envelope
+	if json.Unmarshal(value, &link) == nil && link["href"] != nil {
+		return namesNextPage(name, link["href"])
+	}
 	if name == "offset" { // in Airtable it is a cursor; a number is the start of this page, or a time zone
 		return !plainOffset.Match(value)
 	}

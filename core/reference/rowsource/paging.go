@@ -173,8 +173,9 @@ func (d *httpDriver) fetchPage(ctx context.Context, u *url.URL, r Request) (*pag
 
 	escaped := strings.ReplaceAll(p.next, " ", "%20") // net/url leaves spaces in a query
 
+	// Behind a proxy, the context URL often names the inner server. A link that is only a query cannot mean $metadata.
 	base, err := resp.url.Parse(p.base)
-	if err != nil {
+	if err != nil || !sameOrigin(base, resp.url) || strings.HasPrefix(p.next, "?") {
 		base = resp.url
 	}
 	next, err := base.Parse(escaped)

@@ -114,6 +114,9 @@ func TestHTTPReadsTheWholeAnswerOrFails(t *testing.T) {
 		{first: `{"@count": 2, "value": ` + a + `}`, want: "error: total of 2"},
 		{first: `{"@odata.context": "@/v4/$metadata#t", "@odata.nextLink": "2", "value": ` + a + `}`, want: "a|1|c|3"},
 		{first: `{"_links": {"next": {"href": "@/2"}}, "data": ` + a + `}`, second: `{"data": ` + b + `}`, rows: "data", want: both},
+		{first: `{"@context": "http://inner/$metadata#t", "@nextLink": "2", "value": ` + a + `}`, second: `{"value": ` + b + `}`, want: both},
+		{first: `{"@context": "$metadata#t", "@nextLink": "?skip=1", "value": ` + a + `}`, second: `{"value": ` + b + `}`, want: both},
+		{first: `{"_links": {"next": {"href": null}}, "data": ` + a + `}`, rows: "data", want: "a|1"},
 		{first: `{"incomplete_results": true, "total_count": 1, "data": ` + a + `}`, rows: "data", want: "error: has left rows out"},
 		{first: `{"incomplete_results": false, "truncated": false, "last": true, "total_pages": 1, "data": ` + a + `}`, rows: "data", want: "a|1"},
 		{first: `{"truncated": true, "data": ` + a + `}`, rows: "data", want: "error: truncated announces"},
@@ -137,7 +140,7 @@ func TestHTTPReadsTheWholeAnswerOrFails(t *testing.T) {
 		{first: "Content-Type: text/csv\n\nid,n\nM\xfcller,1", want: "error: charset=windows-1252"},
 	} {
 		server := servePages(t, map[string]string{"/?key=s3cret": c.first, "/2": c.second, "/2?$filter=n%20gt%200": c.second,
-			"/v4/2": `{"value": [{"id": "c", "n": 3}]}`})
+			"/?skip=1": c.second, "/v4/2": `{"value": [{"id": "c", "n": 3}]}`})
 		r := newReader(t, Config{URL: server + "/?key=s3cret", Rows: c.rows}, "id string, n bigint", "")
 		expect(t, r, c.want)
 		if r.Found.Advice != nil {
