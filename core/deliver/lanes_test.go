@@ -304,6 +304,23 @@ func TestABatchThatTimesOutShrinks(t *testing.T) {
 	})
 }
 
+func TestBatchesGrowAgainAtASlowServer(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startFleet(t, "/", ddl.JSONArray)
+		f.refusing("", http.StatusGatewayTimeout)
+		f.add("t", slices.Repeat([]string{"a"}, 700)...)
+		time.Sleep(5 * time.Minute)
+
+		f.with(func() {
+			f.answer = func(rows []vanRow, _ http.ResponseWriter) ([]vanRow, time.Duration) { return rows, 4 * time.Second }
+		})
+		time.Sleep(2 * time.Minute)
+		if s := f.d.Status()[0]; s.Rows != 700 {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
 // chaos is a server that answers at random. Some rows are invalid, and at times its setup is wrong.
 type chaos struct {
 	rng          *rand.Rand

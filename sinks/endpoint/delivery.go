@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -309,13 +310,15 @@ func (d *delivery) refuse(t *turn, records []record, a answer) {
 	}
 }
 
-// fit halves a table's requests after a timeout, and doubles them again after one that was far from it.
+// fit halves a table's requests after a timeout. They grow again, at most to twice their size, until they take three
+// quarters of the timeout.
 func (d *delivery) fit(table string, rows int, a answer, took time.Duration) {
 	switch limit := d.fitting[table]; {
 	case a.isTooSlow && rows > 1:
 		d.fitting[table] = rows / 2
-	case a.err == nil && rows == limit && took < d.opt.Timeout/4:
-		d.fitting[table] = 2 * limit
+	case a.err == nil && rows == limit:
+		growth := min(2, max(1, 0.75*float64(d.opt.Timeout)/float64(max(took, 1))))
+		d.fitting[table] = int(math.Ceil(growth * float64(limit)))
 	}
 }
 
