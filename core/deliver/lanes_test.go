@@ -209,6 +209,59 @@ func TestAFailingURLHoldsBackOnlyItsOwnRowsAlsoAfterAFailover(t *testing.T) {
 	}
 }
 
+func TestAURLThatHangsDelaysOthersOnlyOnce(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startFleet(t, "/{van}", ddl.JSONObject)
+		hangs := true
+		f.answer = func(rows []vanRow, w http.ResponseWriter) ([]vanRow, time.Duration) {
+			switch {
+			case rows[0].Van == "a" && hangs:
+				return nil, time.Hour
+			case f.requests == 1:
+				w.WriteHeader(http.StatusInternalServerError)
+				return nil, 0
+			}
+			return rows, 0
+		}
+		f.add("t", "a", "b")
+		f.expect(t, 20*time.Second, "[1] []")
+
+		want := "[1"
+		for n := 2; n < 30; n++ {
+			f.add("t", "c")
+			want += fmt.Sprint(" ", n)
+			f.expect(t, 2500*time.Millisecond, want+"] []")
+		}
+
+		f.with(func() { hangs = false })
+		f.expect(t, time.Minute, want+" 0] []")
+	})
+}
+
+func TestFailingURLsTakeTurns(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startFleet(t, "/{van}", ddl.JSONObject)
+		const vans = 60
+		recovered := ""
+		f.answer = func(rows []vanRow, w http.ResponseWriter) ([]vanRow, time.Duration) {
+			if rows[0].Van != recovered {
+				w.WriteHeader(http.StatusNotFound)
+				rows = nil
+			}
+			return rows, 900 * time.Millisecond
+		}
+
+		var names []string
+		for i := range vans {
+			names = append(names, fmt.Sprint(i))
+		}
+		f.add("t", names...)
+		time.Sleep(3 * time.Minute)
+		f.with(func() { recovered = names[vans-1] })
+		f.expect(t, 5*time.Minute, "[59] []")
+	})
+}
+
 func TestAFailingURLOutlastsTheOutboxWithoutDelayingOthers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const entries = 150

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,8 @@ const (
 	// maxTroubleTime is how long a write spends on requests that are not accepted, before it leaves the lanes that have
 	// such requests to a later write.
 	maxTroubleTime = time.Second
+	// slowAnswer is the time after which a request counts as slow; see slowRetry.
+	slowAnswer = time.Second
 
 	// minPause is the shortest pause after a busy answer. It applies if the endpoint sends no Retry-After.
 	minPause = 100 * time.Millisecond
@@ -42,6 +45,7 @@ type delivery struct {
 // turn is the state of a lane within a delivery.
 type turn struct {
 	*lane
+	key       laneKey
 	aside     []record // the rows that are set aside, in order
 	wasTried  bool     // a request was made
 	isStopped bool     // the remaining rows wait
@@ -58,6 +62,7 @@ func (s *Sink) deliver(ctx context.Context, records []record) error {
 		}
 	}
 
+	s.takeTurns(requests)
 	d := &delivery{Sink: s, turns: map[laneKey]*turn{}}
 	for _, request := range requests {
 		if err := d.send(ctx, request); err != nil {
@@ -85,6 +90,23 @@ func (s *Sink) deliver(ctx context.Context, records []record) error {
 	}
 	s.written = append(s.written, records...)
 	return nil
+}
+
+// takeTurns sorts the requests of one table so that the lanes that have failed go last, and the latest failure at the
+// very end. A write may have time for only some of them, and must not try the same ones each time. The requests of several
+// tables keep their order, because they may share a URL.
+func (s *Sink) takeTurns(requests [][]record) {
+	if slices.ContainsFunc(requests, func(r []record) bool { return r[0].lane.Table != requests[0][0].lane.Table }) {
+		return
+	}
+
+	failedAt := func(request []record) time.Time {
+		if l := s.outcomes.lanes[request[0].lane]; l != nil && l.failure != nil {
+			return l.answeredAt
+		}
+		return time.Time{}
+	}
+	slices.SortStableFunc(requests, func(a, b []record) int { return failedAt(a).Compare(failedAt(b)) })
 }
 
 func (t *turn) takeAside() []record {
@@ -134,11 +156,18 @@ func (d *delivery) waiting(records []record) (list sinks.Waiting) {
 func (d *delivery) send(ctx context.Context, queue []record) error {
 	key := queue[0].lane
 	if d.turns[key] == nil {
-		d.turns[key] = &turn{lane: d.outcomes.lane(key)}
+		d.turns[key] = &turn{lane: d.outcomes.lane(key), key: key}
 	}
 	t := d.turns[key]
 
 	for len(queue) > 0 && !t.isStopped {
+		if t.pending != nil {
+			if err := d.collect(t); err != nil {
+				return err
+			}
+			continue
+		}
+
 		// Once another row has been accepted, those that are set aside go first.
 		if len(t.aside) > 0 && !d.outcomes.isSetAside(&t.aside[0]) {
 			queue = append(t.takeAside(), queue...)
@@ -167,11 +196,13 @@ func (d *delivery) send(ctx context.Context, queue []record) error {
 	return nil
 }
 
-// mustWait stops a lane that has asked for a pause, or for which the write has no time left.
+// mustWait stops a lane that has asked for a pause, that waits for a slowRetry, or for which the write has no time left.
 func (d *delivery) mustWait(t *turn) bool {
 	switch {
 	case time.Now().Before(t.notBefore):
 		t.stop(fmt.Errorf("%w at %s, as it asks", t.failure, t.notBefore.UTC().Format(time.RFC3339)))
+	case d.waitsForSlowRetry(t):
+		t.stop(cmp.Or(t.failure, fmt.Errorf("%s has not answered an earlier request for that URL yet", d.sender.host())))
 	case d.trouble <= d.troubleTime:
 	case t.wasTried && t.rows > 0:
 		t.stop(partialError{fmt.Errorf("%s has refused rows, which are being told from the others", d.sender.host())})
@@ -206,7 +237,7 @@ func (d *delivery) fittingRows(t *turn, queue []record) int {
 	return limit
 }
 
-// request makes one request, and records what its answer says about the rows and the lane.
+// request makes one request.
 func (d *delivery) request(ctx context.Context, t *turn, records []record) error {
 	if err := d.pause(ctx); err != nil {
 		return err
@@ -216,15 +247,24 @@ func (d *delivery) request(ctx context.Context, t *turn, records []record) error
 		return errExpired
 	}
 
+	if d.retriesInBackground(t) {
+		d.startSlowRetry(ctx, t, records)
+		return nil
+	}
+
 	began := time.Now()
 	a := d.sender.send(ctx, d.requestFor(records))
 	took := time.Since(began)
-	table := records[0].table.Name
-
-	d.fit(table, len(records), a, took)
 	if a.err != nil || a.items != nil {
 		d.trouble += took
 	}
+	return d.handle(t, records, a, took)
+}
+
+// handle records what the answer to a request says about the rows and the lane.
+func (d *delivery) handle(t *turn, records []record, a answer, took time.Duration) error {
+	table := records[0].table.Name
+	d.fit(table, len(records), a, took)
 	if a.verdict != busy {
 		d.pace.busyLanes = 0
 	}
@@ -232,6 +272,8 @@ func (d *delivery) request(ctx context.Context, t *turn, records []record) error
 	t.failure = a.err
 	t.notBefore = time.Time{}
 	t.wasTried = true
+	t.answeredAt = time.Now()
+	t.wasSlow = took > slowAnswer
 
 	switch a.verdict {
 	case delivered:

@@ -112,6 +112,7 @@ type Sink struct {
 	// fitting has, by table, the most rows that a request may have since one has timed out.
 	fitting map[string]int
 	pace    pace
+	slow    *slowRetry // the last one, or nil
 	// troubleTime is maxTroubleTime, except in tests.
 	troubleTime time.Duration
 

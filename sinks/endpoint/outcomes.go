@@ -68,6 +68,11 @@ type lane struct {
 	rows int
 	// failure is the reason why the last request was not accepted, or nil.
 	failure error
+	// answeredAt is when the answer to the last request was handled, and wasSlow says that it took over slowAnswer.
+	answeredAt time.Time
+	wasSlow    bool
+	// pending is a request whose answer has not been handled yet, or nil.
+	pending *slowRetry
 	// notBefore is the earliest time for the next request, according to Retry-After.
 	notBefore time.Time
 }

@@ -12,6 +12,7 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"regexp"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -38,13 +39,15 @@ type response struct {
 	isCut bool // body is only the start
 }
 
-// sender makes HTTP requests, and interprets the responses; see answers.go. Only host is safe for concurrent use.
+// sender makes HTTP requests, and interprets the responses; see answers.go. It is safe for concurrent use.
 type sender struct {
 	opt         *Options
 	access      atomic.Pointer[access]
 	successBody *regexp.Regexp
 	client      *http.Client
-	zip         *gzip.Writer // nil until it is needed
+
+	zipMu sync.Mutex
+	zip   *gzip.Writer // nil until it is needed
 }
 
 // newSender needs options that have been checked, and must be followed by readSecrets.
@@ -113,6 +116,9 @@ func (s *sender) compress(body []byte) []byte {
 	if !s.opt.Gzip {
 		return body
 	}
+
+	s.zipMu.Lock()
+	defer s.zipMu.Unlock()
 
 	// With a valid level and a buffer, none of these calls fails.
 	var out bytes.Buffer
