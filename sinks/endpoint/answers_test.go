@@ -138,6 +138,25 @@ func TestASetAsideCommandNeverFollowsANewerOne(t *testing.T) {
 	}
 }
 
+func TestACommandDoesNotPassAFailedOneOfAnotherTableWithinAWrite(t *testing.T) {
+	for _, status := range []int{http.StatusBadRequest, http.StatusInternalServerError} {
+		r := newReceiver(t)
+		r.answers(func(*call, http.Header) (int, string) {
+			if len(r.calls) == 0 {
+				return status, ""
+			}
+			return http.StatusOK, ""
+		})
+
+		off := command(2, "a:off")
+		off.Table.Name = "other"
+		err := write(t, open(t, Options{URL: r.URL + "/{van}"}), command(1, "a:on"), off)
+		if waiting, _ := errors.AsType[sinks.Waiting](err); len(waiting) != 2 || r.taken() != "" {
+			t.Errorf("after %d: %+v", status, waiting)
+		}
+	}
+}
+
 func TestWhatNginxAnswers(t *testing.T) {
 	suite.Part(t, "nginx")
 	addr := devservices.Nginx(t, `absolute_redirect off;

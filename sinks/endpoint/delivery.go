@@ -38,6 +38,9 @@ type pace struct {
 type delivery struct {
 	*Sink
 	turns map[laneKey]*turn
+	// commanding has, by target, the first lane that has left a command unsettled. The commands of other tables must not
+	// pass that command, because the delivery may yet repeat it. Between deliveries, package topics keeps their order.
+	commanding map[string]*turn
 	// trouble is the time spent on requests that were not accepted.
 	trouble time.Duration
 }
@@ -63,7 +66,7 @@ func (s *Sink) deliver(ctx context.Context, records []record) error {
 	}
 
 	s.takeTurns(requests)
-	d := &delivery{Sink: s, turns: map[laneKey]*turn{}}
+	d := &delivery{Sink: s, turns: map[laneKey]*turn{}, commanding: map[string]*turn{}}
 	for _, request := range requests {
 		if err := d.send(ctx, request); err != nil {
 			return err
@@ -159,6 +162,17 @@ func (d *delivery) send(ctx context.Context, queue []record) error {
 		d.turns[key] = &turn{lane: d.outcomes.lane(key), key: key}
 	}
 	t := d.turns[key]
+
+	if target := queue[0].target; queue[0].table.Destinations.IsEndpointCommand() {
+		if other := d.commanding[target]; other != nil && other != t {
+			t.stop(t.err)
+		}
+		defer func() {
+			if d.commanding[target] == nil && (t.isStopped || len(t.aside) > 0) {
+				d.commanding[target] = t
+			}
+		}()
+	}
 
 	for len(queue) > 0 && !t.isStopped {
 		if t.pending != nil {
