@@ -70,6 +70,8 @@ type Endpoint interface {
 	Linger([]Batch) time.Duration
 	// LaneOf returns the lane of a row. See Waiting.
 	LaneOf(b *Batch, row int) Lane
+	// Inherit names the lanes that an earlier process or leader has left waiting. It precedes the first Write of a term.
+	Inherit([]Lane)
 	// Release frees what the sink remembers of a lane that has waited, and has no rows left to write.
 	Release(Lane)
 }

@@ -26,6 +26,7 @@ func (*timedEndpoint) Selection() ([]string, bool)         { return nil, false }
 func (*timedEndpoint) SetCluster(_, _ string)              {}
 func (*timedEndpoint) Columns() []string                   { return nil }
 func (*timedEndpoint) LaneOf(*sinks.Batch, int) sinks.Lane { return sinks.Lane{} }
+func (*timedEndpoint) Inherit([]sinks.Lane)                {}
 func (*timedEndpoint) Release(sinks.Lane)                  {}
 func (e *timedEndpoint) RowsPerRequest(*sinks.Table) int   { return e.batchRows }
 

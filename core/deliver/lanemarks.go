@@ -1,6 +1,8 @@
 package deliver
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,13 +46,13 @@ func (l *laneDriver) markReleased(lane sinks.Lane, upTo uint64) {
 
 // load holds the lanes that an earlier process or leader has held, and adds its written marks to worker.ahead.
 func (l *laneDriver) load() {
+	if l.w.sink.Endpoint == nil {
+		return
+	}
+
 	held := map[sinks.Lane]*heldLane{}
 	written := map[string]uint64{}
 	for name, index := range l.w.ahead { // unordered: into maps
-		if l.w.sink.Endpoint == nil {
-			break
-		}
-
 		table, mark, _ := strings.CutLast(name, l.markInfix())
 		if mark == writtenMark {
 			written[table] = index
@@ -65,4 +67,5 @@ func (l *laneDriver) load() {
 		l.w.ahead[table] = max(l.w.ahead[table], index)
 	}
 	l.w.withStatus(func(*Status) { l.held = held })
+	l.w.sink.Endpoint.Inherit(slices.Collect(maps.Keys(held)))
 }

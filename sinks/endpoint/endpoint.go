@@ -102,6 +102,8 @@ type Sink struct {
 	// cluster is the ID of this cluster. It begins each Idempotency-Key.
 	cluster  string
 	outcomes outcomes
+	// inherited has the lanes that an earlier leader has left waiting, until they have caught up.
+	inherited map[sinks.Lane]bool
 	// refused collects the rows that were refused in the current write attempt.
 	refused sinks.Refusals
 	// written collects the records of the current write attempt, whose outcomes are discarded when it succeeds.

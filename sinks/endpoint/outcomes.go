@@ -215,10 +215,21 @@ func (o *outcomes) forget(records []record) {
 	}
 }
 
+// Inherit implements sinks.Endpoint.
+func (s *Sink) Inherit(lanes []sinks.Lane) {
+	s.Anew(func() {
+		s.inherited = map[sinks.Lane]bool{}
+		for _, lane := range lanes {
+			s.inherited[lane] = true
+		}
+	})
+}
+
 // Release implements sinks.Endpoint.
 func (s *Sink) Release(lane sinks.Lane) {
 	_ = s.Use(context.Background(), func() error { // a closed sink has nothing to release
 		delete(s.outcomes.lanes, laneKey{Lane: lane})
+		delete(s.inherited, lane)
 		return nil
 	})
 }

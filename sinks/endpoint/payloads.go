@@ -112,6 +112,13 @@ func (t transport) IsSettled(m *topics.Message) bool {
 	return isSettled
 }
 
+func (t transport) WasLeftWaiting(table, topic string) bool {
+	if len(t.inherited) == 0 {
+		return false
+	}
+	return t.inherited[sinks.Lane{Table: table, URL: digest(strings.TrimPrefix(topic, commands.EndpointPrefix(t.opt.Name)))}]
+}
+
 // Deliver sends the messages that have no outcome yet, and sets Refused on those that the endpoint has refused.
 func (t transport) Deliver(ctx context.Context, list []topics.Message) error {
 	records := make([]record, len(list))

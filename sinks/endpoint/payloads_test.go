@@ -82,6 +82,23 @@ func TestAnOlderCommandIsDroppedAndReported(t *testing.T) {
 	expect(t, next, r, "OFF", command(3, "a:OFF", func(e *ddl.Endpoint) { e.Late = true }))
 }
 
+func TestCommandsThatALeaderHasLeftWaitingAreNotTakenForSent(t *testing.T) {
+	r := newReceiver(t)
+	s := open(t, Options{URL: r.URL + "/{van}"})
+	first, second, other := command(1, "a:1"), command(2, "a:2"), command(3, "b:3")
+	s.SetRows(func(string) engine.Changes {
+		rows := events(ddl.JSONObject, 0).Rows
+		for _, b := range []sinks.Batch{first, second, other} {
+			rows.AppendRow(b.Rows.Row(0)...)
+		}
+		return engine.Changes{Rows: rows, IDs: []engine.RowID{first.IDs[0], second.IDs[0], other.IDs[0]}}
+	})
+
+	s.Inherit([]sinks.Lane{s.LaneOf(&first, 0)})
+	expect(t, s, r, "3", other)
+	expect(t, s, r, "1|2", first, second)
+}
+
 // listingNode keeps the topics that are reported as unsent.
 type listingNode struct {
 	topics.NoNode

@@ -71,6 +71,9 @@ func (transport) Parse(text string) (topics.Template, error) {
 
 func (transport) CanCoincide(a, b string) bool { return topic.CanCoincide(a, b) }
 
+// WasLeftWaiting is false, because the topics of a table wait together.
+func (transport) WasLeftWaiting(_, _ string) bool { return false }
+
 func (t transport) IsSettled(m *topics.Message) bool { return t.publication(*m).Done }
 
 func (t transport) Deliver(ctx context.Context, list []topics.Message) error {

@@ -194,10 +194,11 @@ func withoutWaiting(memory engine.Changes, waiting []sinks.Batch) engine.Changes
 }
 
 // load adds the rows that another leader may have published to the order, and forgets what was retained and searched.
-// wereSent says whether those rows count as sent, which they do unless a job is under way.
-func (d *tableTopics) load(connection uint64, published engine.Changes, wereSent bool) {
+// wereSent says whether those rows count as sent, which they do unless a job is under way. It leaves out the topics whose
+// rows still wait, because the newest of those would make the others look stale.
+func (d *tableTopics) load(transport Transport, published engine.Changes, wereSent bool) {
 	d.loaded = true
-	d.connection = connection
+	d.connection = transport.Connection()
 	clear(d.searched)
 	for name, r := range d.newest { // unordered: each by itself
 		r.retainedHash = 0
@@ -205,7 +206,7 @@ func (d *tableTopics) load(connection uint64, published engine.Changes, wereSent
 	}
 
 	for name, c := range d.newestOf(published) { // unordered: each by itself
-		if !c.isOlderThan(d.current(name)) {
+		if !c.isOlderThan(d.current(name)) && !transport.WasLeftWaiting(d.table.Name, name) {
 			d.adoptRow(name, c, wereSent)
 		}
 	}

@@ -37,7 +37,7 @@ func (r *Running) Reconcile(ctx context.Context, hasAll func(table string) bool)
 		if !d.isLoaded(transport.Connection()) {
 			// Check hasAll again after reading the rows, because the table may have changed in between.
 			if rows := r.memory(d); hasAll(t.Name) {
-				d.load(transport.Connection(), rows, true)
+				d.load(transport, rows, true)
 			}
 		}
 	}

@@ -45,7 +45,7 @@ func (s *Tracker) Resend(ctx context.Context, batches []sinks.Batch, upTo uint64
 func (s *Tracker) findNewest(ctx context.Context, tables *Running, d *tableTopics, batches []sinks.Batch,
 	upTo uint64) error {
 	if d.timeColumn == "" || !d.isLoaded(s.transport.Connection()) {
-		d.load(s.transport.Connection(), tables.memory(d), true)
+		d.load(s.transport, tables.memory(d), true)
 	}
 
 	siblings := tables.siblings(d)

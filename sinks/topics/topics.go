@@ -54,6 +54,9 @@ type Transport interface {
 	Connection() uint64
 	// IsSettled reports whether an earlier attempt of the current write has delivered the message, or had it refused.
 	IsSettled(*Message) bool
+	// WasLeftWaiting reports whether an earlier leader has gone on without a table's rows for one topic, and they have
+	// not all been written since.
+	WasLeftWaiting(table, topic string) bool
 	// Deliver sends the messages that are not settled, in order.
 	Deliver(context.Context, []Message) error
 }

@@ -64,7 +64,7 @@ func (s *Tracker) Write(ctx context.Context, batches []sinks.Batch) (sinks.Refus
 		clear(d.staged)
 		if !d.isLoaded(s.transport.Connection()) {
 			isLive := !slices.ContainsFunc(own, func(b sinks.Batch) bool { return b.OfJob })
-			d.load(s.transport.Connection(), withoutWaiting(w.tables.memory(d), own), isLive)
+			d.load(s.transport, withoutWaiting(w.tables.memory(d), own), isLive)
 		}
 		s.history.loadNewerRows(ctx, d, w.tables.siblings(d), own, batches[0].Index)
 
