@@ -44,6 +44,35 @@ func (l *laneDriver) markReleased(lane sinks.Lane, upTo uint64) {
 	l.mark(lane.Table, lane.URL+doneMark, upTo)
 }
 
+// noteDelivered records a regular write that has succeeded.
+func (l *laneDriver) noteDelivered(batches []sinks.Batch) {
+	if len(l.held) > 0 && slices.ContainsFunc(batches, func(b sinks.Batch) bool { return l.w.endpoint.takes(&b) }) {
+		l.othersWork = true
+	}
+}
+
+// markPassed lets jobs go on without the lanes that have long failed while other URLs work.
+func (l *laneDriver) markPassed(ob *outbox.Outbox) {
+	if !l.othersWork || len(l.w.sink.Endpoint.Columns()) == 0 {
+		return
+	}
+
+	upTo := min(l.w.upTo(), ob.Stats().Newest)
+	for _, h := range l.w.held { // unordered: a minimum
+		upTo = min(upTo, h.upTo)
+	}
+	for _, h := range l.held { // unordered: a minimum
+		if time.Since(h.since) < jobsWaitFor || !h.hasFailed() {
+			upTo = min(upTo, h.upTo)
+		}
+	}
+
+	if upTo > max(l.passed, l.completeUpTo(upTo)) {
+		l.passed = upTo
+		l.w.d.ack(outbox.PassedCursor(l.w.cursor), upTo, nil)
+	}
+}
+
 // load holds the lanes that an earlier process or leader has held, and adds its written marks to worker.ahead.
 func (l *laneDriver) load() {
 	if l.w.sink.Endpoint == nil {
@@ -67,5 +96,6 @@ func (l *laneDriver) load() {
 		l.w.ahead[table] = max(l.w.ahead[table], index)
 	}
 	l.w.withStatus(func(*Status) { l.held = held })
+	l.passed = 0
 	l.w.sink.Endpoint.Inherit(slices.Collect(maps.Keys(held)))
 }

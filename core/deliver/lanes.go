@@ -28,6 +28,8 @@ const (
 	maxSetAside = 100_000
 	// maxLanePause limits the pause between two rounds of retries, after one that has failed slowly.
 	maxLanePause = 3 * RetryMax
+	// jobsWaitFor is how long jobs wait for a lane that fails while other URLs work.
+	jobsWaitFor = 10 * time.Minute
 )
 
 // heldLane is the delivery state of a held lane.
@@ -45,6 +47,8 @@ type heldLane struct {
 	aside      int
 }
 
+func (h *heldLane) hasFailed() bool { return h.err != nil && !isPartial(h.err) }
+
 // laneDriver holds the lanes of an endpoint. Other goroutines read held under worker.mu.
 type laneDriver struct {
 	w    *worker
@@ -53,6 +57,10 @@ type laneDriver struct {
 	retryAt time.Time
 	// lost is the entry up to which the outbox has dropped rows of held lanes, and that was reported.
 	lost uint64
+	// othersWork is set if rows have been delivered since the last lane began to fail.
+	othersWork bool
+	// passed is the last position that markPassed has acknowledged.
+	passed uint64
 }
 
 // completeUpTo lowers upTo to the position of the lane that is furthest behind.
@@ -139,6 +147,7 @@ func (l *laneDriver) hold(waiting sinks.Waiting) {
 			if lane.Err != nil && !l.tables()[lane.Table] {
 				l.w.logTable(slog.LevelWarn, lane.Table, fmt.Sprintf("rows wait while those for other URLs continue: %v", lane.Err))
 			}
+			l.othersWork = l.othersWork && lane.Err == nil
 			h = &heldLane{since: time.Now()}
 			l.w.withStatus(func(*Status) { l.held[lane.Lane] = h })
 		}
@@ -184,6 +193,7 @@ func (l *laneDriver) retry(ctx context.Context, ob *outbox.Outbox) (hasMore bool
 		return false, nil
 	}
 	l.reportLost(ob)
+	l.markPassed(ob)
 
 	if group := l.due(false); len(group) > 0 {
 		if err := l.catchUp(ctx, ob, group); err != nil {

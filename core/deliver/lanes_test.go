@@ -283,6 +283,24 @@ func TestAFailingURLOutlastsTheOutboxWithoutDelayingOthers(t *testing.T) {
 	})
 }
 
+func TestJobsPassAURLOnlyIfItHasLongFailedWhileOthersWork(t *testing.T) {
+	for failing, want := range map[string]uint64{"a": 2, "": 0} {
+		bubble.Test(t, func(t *testing.T) {
+			f := startFleet(t, "/{van}", ddl.JSONObject)
+			f.refusing(failing, 404)
+			f.add("t", "a", "b")
+			f.add("t", "a")
+			time.Sleep(time.Minute)
+			early := f.ob.Passed("erp")
+
+			time.Sleep(10 * time.Minute)
+			if got := f.ob.Passed("erp"); early != 0 || got != want {
+				t.Errorf("got %d and then %d, want 0 and %d", early, got, want)
+			}
+		})
+	}
+}
+
 func TestTheRowsOfAFailingURLAreGivenUpWhenTheirTableLeavesTheEndpoint(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startFleet(t, "/{van}", ddl.JSONObject)

@@ -494,6 +494,7 @@ func (w *worker) writeAndAck(ctx context.Context, batches []sinks.Batch, upTo ui
 	}
 
 	w.lanes.hold(out.waiting)
+	w.lanes.noteDelivered(out.batches)
 	upTo = w.lanes.completeUpTo(upTo)
 	w.ackAhead(batches, upTo)
 	w.d.ack(w.cursor, upTo, out.refused)

@@ -184,6 +184,7 @@ func (p *pacer) waits(ob *outbox.Outbox, index uint64, now time.Time) (waits boo
 	for _, c := range ob.Cursors() {
 		// Only the cursors of the leader's sinks and of each node's own sinks count.
 		ofNode := outbox.SinkName(c.Name) != c.Name
+		c.UpTo = max(c.UpTo, ob.Passed(c.Name))
 		if (!c.OfLeader() && !ofNode) || max(c.UpTo, p.slowSink(c.Name).passed) >= index {
 			continue
 		}

@@ -29,15 +29,17 @@ func TestAJobSkipsOnlyTheDeadSinksThatItCanDoWithout(t *testing.T) {
 	database, kafka := pacedSink{resendable: true}, pacedSink{}
 	for name, c := range map[string]struct {
 		sink                   pacedSink
+		passed                 uint64
 		moves, full, unstored  bool
 		waitsFirst, waitsLater bool
 	}{
-		"a slow database":                    {sink: database, moves: true, waitsFirst: true, waitsLater: true},
-		"a dead database":                    {sink: database, full: true, waitsFirst: true},
-		"rows that results.db does not keep": {sink: database, unstored: true, waitsFirst: true, waitsLater: true},
-		"a dead Kafka":                       {sink: kafka, waitsFirst: true, waitsLater: true},
-		"a broker for alerts only":           {sink: pacedSink{tables: []string{}}, full: true},
-		"a broker for another table":         {sink: pacedSink{tables: []string{"other"}}, waitsFirst: true},
+		"a slow database":                           {sink: database, moves: true, waitsFirst: true, waitsLater: true},
+		"a dead database":                           {sink: database, full: true, waitsFirst: true},
+		"rows that results.db does not keep":        {sink: database, unstored: true, waitsFirst: true, waitsLater: true},
+		"a dead Kafka":                              {sink: kafka, waitsFirst: true, waitsLater: true},
+		"a broker for alerts only":                  {sink: pacedSink{tables: []string{}}, full: true},
+		"a broker for another table":                {sink: pacedSink{tables: []string{"other"}}, waitsFirst: true},
+		"an endpoint with a URL that keeps failing": {sink: pacedSink{tables: []string{"other"}}, full: true, passed: 9},
 		"its live rows would leave the outbox": {sink: pacedSink{tables: []string{"other"}}, full: true,
 			waitsFirst: true, waitsLater: true},
 	} {
@@ -57,6 +59,7 @@ func TestAJobSkipsOnlyTheDeadSinksThatItCanDoWithout(t *testing.T) {
 			ob.Append(index+1, 1, []engine.Changes{{Table: "t", Rows: rows,
 				IDs: []engine.RowID{{}}, Revisions: []uint32{1}}}, nil)
 		}
+		ob.Ack(outbox.PassedCursor("sink"), c.passed)
 		p, now := pacer{sinks: sinkset.Resolve(c.sink), tables: []string{"t"}, unstored: c.unstored}, time.Now()
 		first := p.waits(ob, 9, now)
 		if c.moves {

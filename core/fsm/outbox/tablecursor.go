@@ -41,3 +41,17 @@ func (o *Outbox) dropTableCursors() {
 		}
 	}
 }
+
+// PassedCursor is the name under which an endpoint acknowledges its position apart from some URLs that keep failing. It
+// is a table cursor that no table can have.
+func PassedCursor(sink string) string { return TableCursor(sink, "#passed") }
+
+// Passed returns the position of a sink's PassedCursor, or 0.
+func (o *Outbox) Passed(sink string) uint64 {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if i, ok := o.find(PassedCursor(sink)); ok {
+		return o.cursors[i].UpTo
+	}
+	return 0
+}
