@@ -39,3 +39,25 @@ func TestLateEpisodeNotifiesWithItsRealTimes(t *testing.T) {
 		}
 	})
 }
+
+func TestLateEpisodesShareOneSummary(t *testing.T) {
+	for receiver, want := range map[string]int{"wait: 0s": 1, `payload: '{"on": {{ eq .Status "firing" }}}'`: 0} {
+		bubble.Test(t, func(t *testing.T) {
+			w := newWorld(t, "\n  - name: boss\n    url: http://127.0.0.1/hook\n    "+receiver)
+			w.leads(func() {
+				for _, bus := range []string{"b1", "b2", "b3"} {
+					time.Sleep(3 * time.Second)
+					at := time.Now().Add(-time.Hour).UnixMicro()
+					w.index++
+					w.ob.Append(w.index, 1, nil, []alert.Transition{{ID: bus, Group: "cold", Rule: "TooWarm", From: alert.Firing,
+						To: alert.Resolved, Episode: at, At: at, Historical: true, Incident: &alert.Incident{Late: true}}})
+				}
+				time.Sleep(time.Minute)
+			})
+
+			if got := w.take(); len(got) != want || (want > 0 && len(got[0].Alerts) != 3) {
+				t.Errorf("with %s: %+v", receiver, got)
+			}
+		})
+	}
+}

@@ -68,6 +68,7 @@ func (w *worker) due(now time.Time) bool {
 	first := now
 	last := time.Time{}
 	pages := false
+	onlyLate := w.r.summarizesLate()
 	for _, n := range w.changes { // unordered: minima and maxima
 		if p := n.priority(); p < top || (p == top && n.updated.After(last)) {
 			top = p
@@ -77,6 +78,7 @@ func (w *worker) due(now time.Time) bool {
 			first = n.queued
 		}
 		pages = pages || n.pages()
+		onlyLate = onlyLate && n.Historical
 	}
 
 	// The token bucket has less than one token if it needs more than burst-1 refills to be full. A critical alert
@@ -84,7 +86,11 @@ func (w *worker) due(now time.Time) bool {
 	if limited := w.bucketFullAt.Sub(now) > (burst-1)*refill; limited && (!pages || w.paged) {
 		return false
 	}
-	return w.r.alertmanager() || now.Sub(last) >= w.r.wait || now.Sub(first) >= maxWaitFactor*w.r.wait
+	wait := w.r.wait
+	if onlyLate {
+		wait = max(wait, lateWait)
+	}
+	return w.r.alertmanager() || now.Sub(last) >= wait || now.Sub(first) >= maxWaitFactor*wait
 }
 
 // nextBatch returns the changes for the next message. People get all of them. A program gets a limited number, and each
@@ -103,6 +109,15 @@ func (w *worker) nextBatch() []*change {
 		}
 		return cmp.Or(cmp.Compare(a.priority(), b.priority()), trueFirst(a.urgent(), b.urgent()), a.order-b.order)
 	})
+
+	// An incident service gets one incident for all late episodes, after those of the live alerts.
+	if service.Incidents(w.r.kind) {
+		live := slices.DeleteFunc(slices.Clone(list), func(n *change) bool { return n.Historical })
+		if len(live) == 0 {
+			return list
+		}
+		list = live
+	}
 
 	most := cmp.Or(w.batchLimit, w.r.maxAlerts())
 	if most == 0 {
