@@ -88,6 +88,14 @@ func writeAlert(tx *sql.Tx, index uint64, a *alert.Transition) error {
 	if a.Incident != nil {
 		incident = ""
 	}
+
+	// A correction that ends no episode only withdraws the record that it replaces.
+	if x := a.Incident; x != nil && !x.Over {
+		if err := (&storedIncident{Replaces: x.Replaces}).supersede(tx, a.ID); err != nil {
+			return err
+		}
+	}
+
 	if x := a.Incident; x != nil && x.Over {
 		stored := storedIncident{Fired: x.Fired, Value: x.Value, Threshold: a.Limit, Acked: x.Acked, Replaces: x.Replaces}
 		if err := stored.supersede(tx, a.ID); err != nil {
