@@ -72,15 +72,20 @@ func TestAlertFiresResolvesAndSurvivesRestore(t *testing.T) {
 		t.Fatalf("10 of 50: %q", got)
 	}
 	old := busInput(5, base+600*second, row(4, 60), row(5, 10))
-	if got := transitions(apply(t, e, old)); !strings.Contains(got, "historical") {
+	apply(t, e, old)
+	if got := transitions(apply(t, e, busInput(6, base+620*second))); !strings.Contains(got, "historical") {
 		t.Fatalf("an episode of ten minutes ago: %q", got)
 	}
 }
 
-func TestARuleOnOpenSlidingWindowsGetsAWarning(t *testing.T) {
-	for mode, want := range map[string]bool{"update": true, "append": false} {
+func TestARuleThatCannotTellSlidingWindowsApartGetsAWarning(t *testing.T) {
+	for _, c := range []struct {
+		mode, time string
+		want       bool
+	}{{"update", "max(time)", true}, {"update", "window.start", false}, {"append", "max(time)", false}} {
+		mode, want := c.mode, c.want
 		e := newEngine(t, engine.DefaultOptions(), "CREATE STREAMING TABLE w OPTIONS (mode '"+mode+"') AS "+
-			"SELECT window.start AS time, count(*) AS n FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND "+
+			"SELECT "+c.time+" AS time, count(*) AS n FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND "+
 			"GROUP BY window(time, '7 days', '1 day')")
 		p, err := e.Plan(ddl.Change{Rules: []ddl.File{{Text: "groups: [{name: g, rules: [{alert: A, from: w, expr: n > 9}]}]"}}})
 		if err != nil {

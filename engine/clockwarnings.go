@@ -10,6 +10,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/feature"
 	"signalbox/internal/lists"
 )
 
@@ -17,7 +18,9 @@ import (
 // It includes unchanged rules, so that applying a project again reveals them.
 func (p *Plan) WarnOfClockTraps() {
 	for _, r := range p.Next.Rules {
-		p.Warn(ddl.KindAlert, r.ID(), replacedReadingWarning(r, p.Next))
+		if r.TestsForNull() || !p.Features().Has(feature.AlertDefaults) {
+			p.Warn(ddl.KindAlert, r.ID(), replacedReadingWarning(r, p.Next))
+		}
 		p.Warn(ddl.KindAlert, r.ID(), lateReadingWarning(r, p.Next))
 	}
 }

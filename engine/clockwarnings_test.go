@@ -3,6 +3,7 @@ package engine_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,9 +56,9 @@ func TestARuleWithNowFiresOrGetsAWarning(t *testing.T) {
 		from, condition string
 		trap            bool
 	}{
-		{"fridge", "door = 'open' AND " + long, true},
+		{"fridge", "door = 'open' AND " + long, false},
 		{"fridge", "door IS NOT NULL AND " + long, true},
-		{"fridge", "CASE WHEN door = 'open' THEN " + long + " ELSE false END", true},
+		{"fridge", "CASE WHEN door = 'open' THEN " + long + " ELSE false END", false},
 		{"fridge", "if(door IS NULL, NULL, " + long + ")", false},
 		{"fridge", "now() - time > length(door) * INTERVAL 2 SECONDS", false},
 		{"(SELECT * FROM fridge WHERE door IS NOT NULL) f", "door = 'open' AND " + long, false},
@@ -100,24 +101,22 @@ func TestLateEpisodesAreRightOrGetAWarning(t *testing.T) {
 		if err := p.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		episodes := 0
 		for i, s := range []int64{0, 20, 600, 645, 1200, 1220} { // only the second opening is too long
 			rows := column.NewBatch(e.Schema("doors"), 1)
 			rows.AppendRow(column.I64(start+s*1e6), column.Str("f1"), column.Bool(i%2 == 0))
-			out, err := e.Apply(&engine.Input{Index: uint64(i + 1), Time: start + int64(2400+i)*1e6,
+			apply(t, e, &engine.Input{Index: uint64(i + 1), Time: start + int64(2400+i)*1e6,
 				Batches: []engine.StreamBatch{{Stream: "doors", Rows: rows}}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, x := range out.Alerts {
-				if x.Historical && x.To == alert.Firing {
-					episodes++
-				}
+		}
+
+		var episodes []int64
+		for _, x := range apply(t, e, &engine.Input{Index: 7, Time: start + 2420*1e6}).Alerts { // the upload has ended
+			if x.Historical && x.To == alert.Firing {
+				episodes = append(episodes, (x.Episode-start)/1e6)
 			}
 		}
 		warning := p.Step(ddl.KindAlert, "g/A").Warning
-		if (episodes != 1) != trap || strings.Contains(warning, lateWarning) != trap {
-			t.Errorf("%s: %d episodes, warning %q", keys, episodes, warning)
+		if slices.Equal(episodes, []int64{600}) == trap || strings.Contains(warning, lateWarning) != trap {
+			t.Errorf("%s: episodes from %v, warning %q", keys, episodes, warning)
 		}
 	}
 }

@@ -15,6 +15,9 @@ import (
 // RulesNeedingHistory lists the IDs of the rules that need their keys from history.
 func (p *Plan) RulesNeedingHistory() []string { return p.needHistory }
 
+// Features returns the features of the level at which the plan was made.
+func (p *Plan) Features() feature.Set { return feature.At(p.level) }
+
 func (p *Plan) findRulesNeedingHistory() {
 	for i := range p.nextRules {
 		r := &p.nextRules[i]

@@ -46,6 +46,9 @@ func (e *Engine) Raise(level int) {
 		// An error is harmless: a key without a result gets one with the next change of its table.
 		_ = e.alerts.RecordResults()
 	}
+	if begins(feature.AlertReplays) {
+		e.alerts.Queue(e.alerts.Set().BeginReplays())
+	}
 	if begins(feature.DefaultRepairs) {
 		e.reportedUpTo = e.lastIndex
 	}

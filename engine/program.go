@@ -73,6 +73,9 @@ func programOf(c *ddl.Catalog, loaded []tableRows, level int) (p Program) {
 			rule.Offline = ""
 			rule.MaxAge = 0
 			rule.IncludeOverdue = false
+			rule.IgnoreLate = false
+			rule.IgnoreOverdue = false
+			rule.ByDevice = false
 
 			p.rules = append(p.rules, rule)
 			reads = append(reads, r.Reads...)

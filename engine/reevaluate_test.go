@@ -168,7 +168,8 @@ func TestAnAlertWaitsForItsAgent(t *testing.T) {
 			t.Fatalf("a is away for %d s: %q", at-10, got)
 		}
 	}
-	if got := entry(500, "", "a", "b"); len(got) > 0 {
+	// The alert keeps firing. Only the record of the event before the outage is corrected.
+	if got := entry(500, "", "a", "b"); len(got) != 1 || len(e.ActiveAlerts()) != 2 {
 		t.Errorf("a is back and full: %q", got)
 	}
 	entry(520, "", "b")

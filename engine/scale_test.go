@@ -80,8 +80,8 @@ func TestBytesOfARule(t *testing.T) {
 	}
 	per := (heap(5) - heap(1)) / 4 / buses
 	t.Logf("%.0f bytes for each rule and device", per)
-	if per > 360 {
-		t.Errorf("%.0f bytes for each rule and device, at most 360 are allowed", per)
+	if per > 370 {
+		t.Errorf("%.0f bytes for each rule and device, at most 370 are allowed", per)
 	}
 }
 

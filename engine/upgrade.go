@@ -59,12 +59,13 @@ func (e *Engine) withCurrentPlan(declared *ddl.State, r *relation) (*relation, e
 func (e *Engine) replanRules(declared *ddl.State) error {
 	var planned []rules.Rule
 	for _, old := range e.alerts.Rules() {
-		fresh, err := declared.RestoreRule(old.Rule.Rule, old.Set)
+		fresh, err := declared.RestoreRule(declared.WithDefaultBy(old.Rule.Rule), old.Set)
 		if err != nil {
 			return err
 		}
 
 		d := *old.Rule
+		d.Rule = fresh.Rule
 		d.Query, d.Sources, d.Reads = fresh.Query, fresh.Sources, fresh.Reads
 		rule, err := e.alerts.Next(&d)
 		if err != nil {

@@ -25,7 +25,7 @@ import (
 
 // Bounds of the search for the devices of one rule.
 const (
-	maxRecentSearch  = 10 * time.Minute // for the whole search; older devices get this long only with include_overdue
+	maxRecentSearch  = 10 * time.Minute // for the whole search; older devices get this long unless they are only named
 	maxOverdueSearch = 3 * time.Second  // for devices that were last heard before absent_for, if they are only named
 	lateFeedMargin   = time.Minute      // how much older than its arrival a reading may be
 	searchGrowth     = 4                // the factor by which each further replay reaches back
@@ -214,12 +214,12 @@ func (c *Catalog) findKnownKeys(ctx context.Context, p *engine.Plan, step *ddl.S
 	names := wording.Few(keyNames(overdue), maxNamedDevices)
 	switch {
 	case len(overdue) == 0:
-	case s.rule.IncludeOverdue:
+	case s.rule.AlertsOverdue(p.Features()):
 		warnStep(step, "already silent for longer than absent_for, and alerting now: "+names)
 		expected = append(expected, overdue...)
 	default:
 		warnStep(step, "already silent for longer than absent_for, and not watched until they send again: "+names+
-			"; to alert for them now, add include_overdue: true to the rule")
+			"; to alert for them now, set include_overdue: true in the rule")
 	}
 	return fsm.KnownKeysItems(&s.rule.Rule, expected)
 }
@@ -273,7 +273,7 @@ func (s *keySearch) run(ctx context.Context) error {
 		return err
 	}
 
-	if !s.rule.IncludeOverdue {
+	if !s.rule.AlertsOverdue(s.plan.Features()) {
 		ctx, cancel = context.WithTimeout(ctx, maxOverdueSearch)
 		defer cancel()
 	}

@@ -71,7 +71,7 @@ func TestRuleEditDuringAnOutage(t *testing.T) {
 		want   string
 	}{
 		{"for: 12s", 70, "[]"},
-		{"keep_firing_for: 12s", 70, "[{0 12 70 70} {12 13 70 70}]"}, // the documented split
+		{"keep_firing_for: 12s", 70, "[{0 12 70 70}]"},
 		{"", 55, "[{16 22 55 55}]"},
 	} {
 		w := episodeNetwork(t, "door", c.keys)
@@ -101,5 +101,5 @@ func TestEpisodesAroundAClockThatIsSetBack(t *testing.T) {
 	w.drive(true, 80, 10)
 	w.pass(30)
 	w.drive(false, 10, 10, 10)
-	w.expectEpisodes("[{101 102 80 80} {1001 1002 70 70}]")
+	w.expectEpisodes("[{101 102 80 80} {1001 1034 70 70}]")
 }

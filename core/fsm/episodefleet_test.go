@@ -105,8 +105,8 @@ func TestFleetHasTheEpisodesOfAPerfectNetwork(t *testing.T) {
 		}
 		for i, keys := range episodeRules {
 			for _, b := range buses {
-				got := joinAdjacent(episodesOf(byAlert[fmt.Sprint("R", i, b.faulty.name)]))
-				want := joinAdjacent(episodesOf(byAlert[fmt.Sprint("R", i, b.perfect.name)]))
+				got := episodesOf(byAlert[fmt.Sprint("R", i, b.faulty.name)])
+				want := episodesOf(byAlert[fmt.Sprint("R", i, b.perfect.name)])
 				if strings.Contains(keys, " for: ") {
 					got = slices.DeleteFunc(got, func(e episode) bool { return b.interrupts(e) && !slices.Contains(want, e) })
 				}

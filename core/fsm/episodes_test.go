@@ -44,8 +44,9 @@ func (w *network) episodes() []episode { return episodesOf(w.transitions) }
 
 func episodesOf(transitions []alert.Transition) (list []episode) {
 	for _, t := range transitions {
-		if x := t.Incident; x.Over {
-			list = slices.DeleteFunc(list, func(e episode) bool { return clockStart+e.start*second == x.Replaces })
+		x := t.Incident
+		list = slices.DeleteFunc(list, func(e episode) bool { return clockStart+e.start*second == x.Replaces })
+		if x.Over {
 			list = append(list, episode{(x.Start - clockStart) / second, (t.At - clockStart) / second, int64(x.Min), int64(x.Max)})
 		}
 	}
@@ -70,18 +71,6 @@ func incidents(counts []int64) (list []episode) {
 		full = n >= 60
 	}
 	return list
-}
-
-// joinAdjacent mends the documented split of an episode whose keep_firing_for runs out during an outage.
-func joinAdjacent(list []episode) (out []episode) {
-	for _, e := range list {
-		if n := len(out) - 1; n >= 0 && out[n].end == e.start {
-			out[n] = episode{out[n].start, e.end, min(out[n].lowest, e.lowest), max(out[n].highest, e.highest)}
-		} else {
-			out = append(out, e)
-		}
-	}
-	return out
 }
 
 func TestTunnelsChangeNoEpisode(t *testing.T) {
@@ -292,7 +281,7 @@ func TestBacklogOfAShortGapSplitsAnEpisode(t *testing.T) {
 }
 
 func TestPendingAlertThatTheBacklogConfirmsNotifies(t *testing.T) {
-	w := episodeNetwork(t, "door", "for: 15s, offline: wait")
+	w := episodeNetwork(t, "door", "for: 15s, offline: wait, notify_late: false")
 	l := w.links[0]
 	for _, n := range []int64{70, 10, 80, 10} {
 		w.read(l, n)
@@ -349,7 +338,7 @@ func TestBacklogContinuesAnEpisodeThatWasKeptFiring(t *testing.T) {
 	}
 	w.pass(90)
 	l.down = false
-	if w.read(l, 10); fmt.Sprint(w.episodes()) != "[{0 10 70 70} {10 14 70 80}]" {
+	if w.read(l, 10); fmt.Sprint(w.episodes()) != "[{0 14 70 80}]" {
 		t.Error(w.episodes())
 	}
 }

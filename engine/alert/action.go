@@ -157,7 +157,8 @@ func (s *Set) unsilence(ends func(Silence) bool, now int64) (n int) {
 		s.eachMatching(x.Match, func(r *ruleState, k int32) {
 			key := &r.keys[k]
 			labels, _ := r.def.expand(r.packed[k], r.peekTexts(k), s.templateLimits(), false)
-			needsReport := reportsAll || key.At() >= x.Since-lateReading
+			acknowledged := r.peekTexts(k).ack != nil && s.features.Has(feature.AlertDefaults)
+			needsReport := !acknowledged && (reportsAll || key.At() >= x.Since-lateReading)
 			if key.Emitted() != pending && needsReport && s.silences.Of(r.def.id(r.packed[k]), r.def.Group, r.def.Name, labels) == nil {
 				r.update(k, func(a instance) { a.report(now, "the silence ended") })
 			}
@@ -227,7 +228,10 @@ func (s *Set) reportAgain(c Action, now int64) (done string, changed []Transitio
 func (a instance) act(c *Action, now int64) {
 	switch c.Do {
 	case DoAck:
-		a.texts().ack = &Ack{By: c.By, Why: c.Why, At: now}
+		// The first acknowledgement says who took the alert on, and when.
+		if tx := a.texts(); tx.ack == nil || !a.rule.features().Has(feature.AlertDefaults) {
+			tx.ack = &Ack{By: c.By, Why: c.Why, At: now}
+		}
 	case DoUnack:
 		a.texts().ack = nil
 	case DoClose:

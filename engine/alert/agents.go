@@ -70,13 +70,64 @@ func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, 
 			a.sentBy(r.agentNumber(agent(i)))
 
 			t := v.time.I64[i]
-			filtered := leftOut > 0 && !r.timing.IsEvent()
+			filtered := leftOut > 0 && !r.timing.IsEvent() && !a.journal.waits()
 			if filtered && a.Active() && t >= later(a.Last(), leftOut) {
-				a.end(t, "its table has no row for it any more")
+				a.undergo(input{kind: inputFade, at: t, from: a.Last(), why: noRow})
 			}
 		})
 	}
 	return s.takeTransitions()
+}
+
+// noRow is the reason with which an alert ends whose device still sends, although its table has no new row for it.
+const noRow = "its table has no row for it any more"
+
+// Await tells a rule over a table which devices have readings in an entry while their agent delivers a backlog. The
+// table's rows for those devices may be ahead of others. backlogOf returns that agent for reading i, or "".
+// holds is as in Observation.
+func (s *Set) Await(rule int, readings *column.Batch, backlogOf func(i int) string, now, holds int64) {
+	r := s.rules[rule]
+	v, named := r.deviceColumns(readings)
+	for i := 0; named && i < readings.Len; i++ {
+		agent := backlogOf(i)
+		if agent == "" {
+			continue
+		}
+
+		if k := r.lookup(&v, i); k >= 0 {
+			r.update(k, func(a instance) { a.awaitBacklog(agent, now, holds) })
+		}
+	}
+}
+
+// SightLate is Sight for the keys that wait for late readings. The replay decides whether their alerts end.
+func (s *Set) SightLate(rule int, readings *column.Batch, leftOut int64) {
+	r := s.rules[rule]
+	if leftOut == 0 || r.timing.IsEvent() || len(r.awaiting) == 0 || readings.Schema.Time < 0 {
+		return
+	}
+
+	v, named := r.deviceColumns(readings)
+	for i := 0; named && i < readings.Len; i++ {
+		if k := r.lookup(&v, i); k >= 0 && r.keys[k].journal.waits() && !v.time.IsNull(i) {
+			r.update(k, func(a instance) { a.journal.fade(v.time.I64[i], leftOut) })
+		}
+	}
+}
+
+// fade notes a reading at t for which the table has no row, if the last row before it is at least leftOut older.
+func (j *journal) fade(t, leftOut int64) {
+	last := j.base.Last()
+	if row := j.newest(func(e *input) bool { return e.at <= t }); row != nil {
+		last = row.at
+	}
+
+	i := j.position(t)
+	noted := i > 0 && j.inputs[i-1].kind == inputFade && j.inputs[i-1].from == last
+	if last != unset && t >= later(last, leftOut) && !noted {
+		j.insert(input{kind: inputFade, at: t, from: last, why: noRow})
+		j.stale = true
+	}
 }
 
 // deviceColumns finds the time column and the rule's by columns in raw readings. named is false if a by column is
@@ -93,34 +144,6 @@ func (r *ruleState) deviceColumns(readings *column.Batch) (v ruleColumns, named 
 		v.by = append(v.by, readings.Cols[i])
 	}
 	return v, true
-}
-
-// Supersede is the counterpart of Sight for verdicts, the late readings that the live alert has yet to evaluate. The
-// last row that passed a table's filter may not be the newest reading of its key. Supersede drops a true verdict if its
-// upload continues, or if the device has a reading that is at least leftOut later. The verdict of a backlog is exempt
-// until the duration recent has passed.
-func (s *Set) Supersede(rule int, readings *column.Batch, leftOut, recent int64) {
-	r := s.rules[rule]
-	filtered := leftOut > 0 && !r.timing.IsEvent() && readings.Schema.Time >= 0
-	if !filtered || len(r.awaiting) == 0 || !r.features().Has(feature.NewestRow) {
-		return
-	}
-
-	v, named := r.deviceColumns(readings)
-	for i := 0; named && i < readings.Len; i++ {
-		k := r.lookup(&v, i)
-		if k < 0 || r.keys[k].outage == nil || r.keys[k].outage.verdict == nil || v.time.IsNull(i) {
-			continue
-		}
-
-		x := r.keys[k].outage.verdict
-		exempt := x.cond != yes || (!x.upload && later(x.at, recent) >= s.Oldest)
-		t := v.time.I64[i]
-		continues := x.upload && t > x.at+sameMoment && t < s.Oldest
-		if !exempt && (continues || t >= later(x.at, leftOut)) {
-			r.update(k, func(a instance) { a.recovery.dropVerdict() })
-		}
-	}
 }
 
 // agentNumber returns the index of an agent in r.agents, and adds the agent if it is new.
@@ -160,7 +183,7 @@ func (s *Set) Listen(now int64) {
 func (s *Set) Pause(stream string, from, to int64) {
 	for _, r := range s.rules {
 		if r.def.Reads(stream) {
-			r.updateAll(func(k *key) bool { return k.State() == pending }, func(a instance) { a.Restart(from, to, &r.timing) })
+			r.updateAll(func(k *key) bool { return k.State() == pending }, func(a instance) { a.undergo(input{kind: inputRestart, at: from, to: to}) })
 		}
 	}
 }
@@ -173,7 +196,8 @@ func (s *Set) Retire(agent string, at int64) []Transition {
 		a.cutOff(at)
 		a.recovery.finishDormant(a)
 		a.recovery.dropVerdict()
-		a.Forget(&a.rule.timing) // The device is not reported as absent from now on.
+		a.undergo(input{kind: inputForget, at: at}) // The device is not reported as absent from now on.
+		a.finishJournal(at)
 		if s.features.Has(feature.JoinedResults) {
 			a.storeReading(nil, true) // Nor is it reported when its row returns to a joined table.
 		}
@@ -184,24 +208,33 @@ func (s *Set) Retire(agent string, at int64) []Transition {
 // Park stops the clock that measures the silence of an agent's devices, because they are switched off.
 func (s *Set) Park(agent string) {
 	s.updateKeysOf(agent, func(a instance) {
-		w := &a.rule.timing
-		a.Park(w)
-		if a.rule.features().Has(feature.AlertEpisodes) && w.Hold > 0 {
-			a.SwitchOff(0, never, w)
+		// The device may have been off ever since its agent was last heard.
+		at := max(a.Last(), later(a.At(), 1))
+		if a.rule.replays() && a.rule.clock != unset {
+			at = max(at, min(a.rule.clock, a.frontier())-a.skew())
 		}
+		a.undergo(input{kind: inputPark, at: at})
 	})
+}
+
+func (a instance) park() {
+	w := &a.rule.timing
+	a.Park(w)
+	if a.rule.features().Has(feature.AlertEpisodes) && w.Hold > 0 {
+		a.SwitchOff(0, never, w)
+	}
 }
 
 // Unpark restarts the clock that Park stopped. Silence from before parking still counts, so that a dead sensor is
 // detected even if its vehicle never runs for as long as absent_for.
 func (s *Set) Unpark(agent string, parkedAt, now int64) {
-	s.updateKeysOf(agent, func(a instance) { a.Unpark(parkedAt, now, &a.rule.timing) })
+	s.updateKeysOf(agent, func(a instance) { a.undergo(input{kind: inputUnpark, at: now, from: parkedAt}) })
 }
 
 // Restarted records that an agent and its devices were switched off for some of the time between from and to.
 func (s *Set) Restarted(agent string, from, to int64) {
 	if s.features.Has(feature.AlertEpisodes) && to > from {
-		s.updateKeysOf(agent, func(a instance) { a.Restart(from, to, &a.rule.timing) })
+		s.updateKeysOf(agent, func(a instance) { a.undergo(input{kind: inputRestart, at: from, to: to}) })
 	}
 }
 
@@ -218,7 +251,7 @@ func (s *Set) Relaunched(agent string, from, to int64) {
 			// The frontier may be earlier, because from excludes the time in which the cluster was down.
 			a.Interrupt(min(from, a.frontier()))
 		case to > from:
-			a.Restart(from, to, &a.rule.timing)
+			a.undergo(input{kind: inputRestart, at: from, to: to})
 		}
 	})
 }

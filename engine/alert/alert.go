@@ -78,6 +78,9 @@ const (
 // Notifies reports whether a transition should cause a notification. A flapping alert notifies when it starts to flap,
 // and again when it is calm. In the latter transition, From equals To.
 func (t *Transition) Notifies() bool {
+	if t.Reason == InheritedReason {
+		return false
+	}
 	return t.Flaps < FlapLimit || (t.Flaps == FlapLimit && t.To == Firing) || t.From == t.To
 }
 

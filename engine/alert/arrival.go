@@ -23,6 +23,7 @@ const (
 	classOvertaken               // the row is recent, but a newer row of its key has already decided the state
 	classDisordered              // the row has no effect, because a newer row of its key has been evaluated
 	classRepeated                // the row repeats a timestamp and its values
+	classIgnored                 // the row is of a sliding window that is not full yet
 )
 
 // arrival is the classification of one row. Later steps switch on it instead of calling the Observation's callbacks
@@ -31,6 +32,8 @@ type arrival struct {
 	class class
 
 	at       int64 // the time as of which the row is evaluated
+	stamp    int64 // the timestamp of the row itself
+	changed  int64 // for a window, the time from which its earlier versions were incomplete
 	measured int64 // the time at which a chart shows the row
 	decides  int64 // the row's place among the timestamps of its key; an earlier row cannot overrule it
 
@@ -43,6 +46,8 @@ type arrival struct {
 	stray     bool // the row is late, is not a window's row, and no outage explains its age
 	upload    bool // the row is late but the newest of its key, and no outage explains its age
 	open      bool // the row belongs to an open period, and counts as of the reading that changed it
+	precedes  bool // the row counts as of the last reading for the live alert, but as of measured in a replay
+	closed    bool // the row belongs to a window that appears only when it has closed
 	current   bool // the row is classRepeated, and no older reading can follow it
 }
 
@@ -50,6 +55,8 @@ type arrival struct {
 type classifier struct {
 	*Observation
 	features feature.Set
+	replays  bool // caches feature.AlertReplays
+	resolves bool // the rule has a resolve condition
 
 	// delayed is set if the rows are a backlog, or come from a table in a log entry that carries a backlog.
 	delayed bool
@@ -62,6 +69,7 @@ type classifier struct {
 
 func newClassifier(obs *Observation, features feature.Set) classifier {
 	c := classifier{Observation: obs, features: features, oldest: unset, newest: never, floor: unset}
+	c.replays = features.Has(feature.AlertReplays)
 	c.delayed = obs.Replayed || (obs.Agent == nil && obs.Delayed != nil)
 	if obs.Tick > 0 && obs.MaxAge > 0 {
 		c.oldest = obs.Tick - obs.MaxAge
@@ -83,7 +91,7 @@ func (c *classifier) limitAge(maxAge int64) {
 // classify classifies a row. x.at must be the row's own timestamp. As a side effect, classify updates what the key
 // knows about its device's clock and last message.
 func (c *classifier) classify(key *key, l *lag, x *reading, sender string) arrival {
-	in := arrival{at: x.at, measured: x.at, decides: x.at, sender: sender}
+	in := arrival{at: x.at, stamp: x.at, changed: x.at, measured: x.at, decides: x.at, sender: sender}
 	switch c.repetition(key, x) {
 	case unchanged:
 		in.class = classRepeated
@@ -95,7 +103,9 @@ func (c *classifier) classify(key *key, l *lag, x *reading, sender string) arriv
 		in.measured = c.Tick
 		in.decides = max(x.at+1, key.decided) // a backlog with this timestamp is older
 	default:
-		in.open = c.redateOpen(key, x)
+		if !c.date(key, x, &in) {
+			return arrival{class: classIgnored}
+		}
 		c.classifyByTime(key, l, x, &in)
 	}
 
@@ -135,6 +145,29 @@ func (c *classifier) repetition(key *key, x *reading) repetition {
 	return r
 }
 
+// date sets x.at to the time as of which the row of a window counts. It returns false if the row does not count.
+func (c *classifier) date(key *key, x *reading, in *arrival) (judged bool) {
+	if c.Date == nil {
+		in.open = c.redateOpen(key, x)
+		return true
+	}
+
+	// A window's row includes all readings so far, so a late reading changes the newest version of the row.
+	d := c.Date(x.row, x.at)
+	x.at = max(d.At, key.newestBefore(d.End))
+	in.decides = x.at
+	in.changed = d.At
+	in.open = d.Open
+	in.closed = d.End == 0
+	return !d.Partial
+}
+
+// revises reports whether a row that is not newer than the last one is a revision of a closed window. The earlier
+// version was incomplete, so it must not count.
+func (c *classifier) revises(key *key, x *reading, in *arrival) bool {
+	return c.replays && c.Row != nil && in.closed && key.lastJudged(c.Row(x.row))
+}
+
 // redateOpen reports whether an old-looking row belongs to the key's newest period, and that period is still open. If
 // so, it sets x.at to the time of the reading that changed the row.
 func (c *classifier) redateOpen(key *key, x *reading) bool {
@@ -155,13 +188,28 @@ func (c *classifier) classifyByTime(key *key, l *lag, x *reading, in *arrival) {
 
 	overtaken := t < key.Last() && key.Last() <= c.newest
 	switch {
-	case c.waited(key, x.at):
+	case c.revises(key, x, in):
+		c.classifyLate(classOvertaken, x, in)
+	case c.waited(key, x.at, in.stamp) && key.journal.waits():
+		c.classifyLate(classOvertaken, x, in) // The row has waited for a backlog, and keeps its place among those rows.
+	case c.waited(key, x.at, in.stamp):
 		in.class = classWaited
-		in.at = max(t, c.oldest, key.Last()) // The rule's clock has moved on.
+		in.at = max(t, key.Last())
+		if !c.KeepsTimes {
+			in.at = max(in.at, c.oldest) // The rule's clock has moved on.
+		}
 	case c.Replayed || t < c.oldest || (overtaken && c.delayed && c.features.Has(feature.AlertEpisodes)):
 		c.classifyLate(classBacklog, x, in)
 	case !overtaken:
 		in.setsBack = t < key.Last()
+	case c.replays && (t < key.decided || !x.informs()):
+		c.classifyLate(classOvertaken, x, in)
+	case c.replays && !key.decidedAfter(t, c.resolves):
+		// Only readings that decide nothing have overtaken it, so the live alert can evaluate it at once.
+		in.at = key.Last()
+		in.precedes = true
+	case c.replays:
+		in.at = key.Last()
 	case !c.features.Has(feature.AlertDeviceTime) || c.Windows || !x.informs():
 		in.class = classDisordered
 	case t < key.decided:
@@ -203,9 +251,10 @@ func (c *classifier) clockError(l *lag, stamp int64, sender string) int64 {
 }
 
 // waited reports whether a row is old only because a table held it back, and no newer reading has decided the state.
-func (c *classifier) waited(key *key, stamp int64) bool {
-	old := c.Replayed || stamp < c.oldest
-	return old && c.Timely != nil && stamp >= key.decided && c.Timely(stamp)
+// at is the time as of which the row counts, and stamp its own.
+func (c *classifier) waited(key *key, at, stamp int64) bool {
+	old := c.Replayed || at < c.oldest
+	return old && c.Timely != nil && at >= key.decided && c.Timely(stamp)
 }
 
 // overtakes reports whether an agent's live readings are arriving ahead of its backlog.
@@ -219,10 +268,10 @@ const inTransit = 2 * 1_000_000
 func (c *classifier) delayOf(at, clock int64, agent string, before delay) delay {
 	by := c.Tick - at
 	switch {
-	case c.Held:
+	case c.Held && (c.Lead == 0 || clock-at > c.Lead):
 		return delayBy(clock-at, true)
 	case c.Tick == 0 || c.Windows:
-		return delay{}
+		return delayBy(c.Lead, c.Lead > 0)
 	case at < clock:
 		return delayBy(by, c.Timely == nil || !c.Timely(at))
 	case by > inTransit:

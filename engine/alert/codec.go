@@ -14,13 +14,15 @@ import (
 //
 // Each fields method in this package describes a stored layout once, for both directions: it decodes if f.R is set, and
 // encodes otherwise.
-const snapshotVersion = 8
+const snapshotVersion = 9
 
 // versionWith returns the newest snapshot version that every node with these features can read.
 func versionWith(f feature.Set) byte {
 	switch {
-	case f.Has(feature.JoinedResults):
+	case f.Has(feature.AlertReplays):
 		return snapshotVersion
+	case f.Has(feature.JoinedResults):
+		return 8
 	case f.Has(feature.AlertCutoffs):
 		return 7
 	case f.Has(feature.NewestRow):
@@ -67,6 +69,9 @@ func (r *Rule) fields(f *codec.Fields, version byte) {
 	if version >= 8 {
 		f.Pass(&r.IncludeOverdue)
 	}
+	if version >= 9 {
+		f.Pass(&r.IgnoreLate, &r.IgnoreOverdue, &r.OneAlert, &r.ByDevice)
+	}
 }
 
 // Fingerprint is equal for rules that derive the same keys and texts from the same readings. It is stored in log
@@ -96,7 +101,9 @@ func ackFields(f *codec.Fields, ack **Ack) {
 
 func (x *keyState) fields(f *codec.Fields, version byte) {
 	x.Fields(f)
-	f.Pass(&x.seq, &x.recovery.lag.by, &x.recovery.lag.since, &x.agent)
+	late := x.lateness()
+	f.Pass(&x.seq, &late.lag.by, &late.lag.since, &x.agent)
+	x.setLateness(late)
 
 	// Most keys have no texts or kept reading, so a flag says whether those follow.
 	hasDetails := len(x.reading) > 0 || !x.text.empty() || x.recovery.live != liveStatus{}
@@ -114,7 +121,7 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 		codec.Maybe(f, &x.recovery.verdict, func(v *verdict) { v.fields(f, version) })
 	}
 	if version >= 3 {
-		f.Pass(&x.preceded)
+		f.Pass(&x.recovery.preceded)
 		x.ParkingFields(f)
 	}
 	if version >= 4 {
@@ -133,6 +140,9 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	}
 	if version >= 8 {
 		x.judged.fields(f)
+	}
+	if version >= 9 {
+		x.replayFields(f)
 	}
 }
 
@@ -246,6 +256,10 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 	r.progress.fields(f)
 
 	f.Pass(&r.agents)
+	if version >= 9 {
+		r.rows.fields(f)
+		r.def.heir.fields(f)
+	}
 	if len(r.agents) == 0 || r.agents[0] != "" {
 		d.Fail("no list of agents")
 		return
@@ -266,7 +280,10 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 			return
 		}
 
-		r.update(r.add(packed), func(a instance) { a.restore(&x) })
+		// The journal must stay as it was stored, so the key does not go through update.
+		k := r.add(packed)
+		instance{key: &r.keys[k], rule: r, k: k}.restore(&x)
+		r.schedule(k)
 	}
 }
 
@@ -275,7 +292,10 @@ func (a instance) restore(x *keyState) {
 	// The index of the texts and the time in the timer heap are not stored, so keep those of the new key.
 	x.key.queued = a.queued
 	x.key.text = a.text
-	*a.key, *a.recovery = x.key, x.recovery
+	*a.key = x.key
+	if x.recovery != (recovery{}) {
+		a.outage = new(x.recovery)
+	}
 	if !x.text.empty() {
 		*a.texts() = x.text
 	}
@@ -286,7 +306,7 @@ func (a instance) restore(x *keyState) {
 	if a.Active() {
 		r.active++
 	}
-	if a.recovery.merges() {
+	if a.outage.merges() {
 		r.merges++
 	}
 }

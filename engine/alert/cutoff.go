@@ -2,6 +2,7 @@ package alert
 
 import (
 	"cmp"
+	"slices"
 
 	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
@@ -178,4 +179,27 @@ func (k *key) recallMessage(stamp int64) {
 		}
 		c.newest = lastMessage{}
 	}
+}
+
+// Watch records that an agent is connected. Only the first call for an agent has an effect.
+func (s *Set) Watch(agent string, now int64) {
+	if _, known := s.watched[agent]; !known && s.features.Has(feature.NewestRow) {
+		s.watched[agent] = now
+	}
+}
+
+// watchedFields encodes or decodes Set.watched, sorted by agent.
+func watchedFields(f *codec.Fields, watched map[string]int64) {
+	var agents []string
+	for agent := range watched { // unordered: sorted below
+		agents = append(agents, agent)
+	}
+	slices.Sort(agents)
+	codec.List(f, &agents, func(agent *string) {
+		since := watched[*agent]
+		f.Pass(agent, &since)
+		if f.R != nil {
+			watched[*agent] = since
+		}
+	})
 }

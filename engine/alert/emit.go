@@ -17,11 +17,22 @@ func (a instance) emit(at int64, why string) {
 // report publishes a transition of the live alert, even if its state has not changed.
 func (a instance) report(at int64, why string) {
 	r, tx := a.rule, a.texts()
+	if a.replay != nil {
+		a.replay.report(at, why, &r.timing)
+		return
+	}
+
+	if r.def.heir.id != "" && a.Over() && r.def.heir.packed == r.packed[a.k] {
+		r.setHeir(heir{}) // A new episode begins.
+	}
+
 	change := a.Emit(at, &r.timing)
 	r.active += change.Active
 	tr := a.transition(&a.machine, tx, change, why)
 
-	if r.features().Has(feature.AlertEpisodes) {
+	if r.replays() {
+		a.recordEpisode(&tr)
+	} else if r.features().Has(feature.AlertEpisodes) {
 		end := tr.At
 		if r.features().Has(feature.LateAllClears) && why == "" {
 			end = min(end, at)
@@ -47,25 +58,19 @@ func (a instance) report(at int64, why string) {
 	}
 
 	a.publish(tr)
-	if r.features().Has(feature.NewestRow) && tr.To == Resolved && why == "" && at < tr.At {
+	if r.features().Has(feature.NewestRow) && !r.replays() && tr.To == Resolved && why == "" && at < tr.At {
 		a.correctEnd(tr, at)
 	}
 }
 
-// correctEnd publishes a historical correction if a reading ended an episode earlier than the transition tr says. Live
-// transitions never go back in time, so a late all-clear gets the time of the no-data transition before it. During a
-// recovery, the past makes its own corrections.
-func (a instance) correctEnd(tr Transition, at int64) {
-	if !tr.Incident.Over || at < tr.Incident.Fired || a.recovery.phase() != phaseIdle {
-		return
+// recordEpisode sets the Incident of a transition of the live alert. If that ends an episode, the journal remembers it.
+func (a instance) recordEpisode(tr *Transition) {
+	tx := a.texts()
+	absence := tx.silent != 0
+	tr.Incident = tx.record(tr, &a.machine, false)
+	if j := a.journal; j != nil && tr.Incident.Over {
+		j.records = append(j.records, endedEpisode(tr, tx, &a.machine, absence))
 	}
-
-	tr.From = Firing
-	tr.At = at
-	tr.Historical = true
-	tr.Incident = new(*tr.Incident)
-	tr.Incident.Replaces = tr.Incident.Start
-	a.publish(tr)
 }
 
 // transition builds a transition of the live alert or its past, without labels, and stores its reason in tx.

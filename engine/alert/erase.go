@@ -1,7 +1,6 @@
 package alert
 
 import (
-	"signalbox/engine/alert/alertstate"
 	"signalbox/internal/feature"
 )
 
@@ -40,7 +39,10 @@ func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 	r := s.rules[rule]
 	keys := r.matching(by)
 	for _, k := range keys {
-		r.update(k, func(a instance) { a.recovery.endMerge(a) })
+		r.update(k, func(a instance) {
+			a.recovery.endMerge(a)
+			a.forgetPast()
+		})
 	}
 	ended, _ := s.Forget(rule, by, at, erased)
 
@@ -49,10 +51,11 @@ func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 			if a.seq > 0 && r.features().Has(feature.ForgottenAlerts) {
 				a.publishErasure(by, at)
 			}
-			a.machine = alertstate.New()
+			a.machine = newMachine()
 			a.judged = judgement{}
 			*a.texts() = texts{why: erased}
 			a.recovery.erase()
+			a.forgetPast()
 		})
 	}
 

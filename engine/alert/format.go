@@ -53,7 +53,7 @@ func (r *Rule) settings() (list []setting) {
 
 	text("from", r.From)
 	text("expr", r.Expr)
-	if len(r.By) > 0 {
+	if (len(r.By) > 0 && !r.ByDevice) || r.OneAlert {
 		put("by", "["+strings.Join(lists.Map(r.By, scalar), ", ")+"]")
 	}
 	text("time", r.Time)
@@ -63,8 +63,8 @@ func (r *Rule) settings() (list []setting) {
 	put("for", formatDuration(r.For))
 	put("keep_firing_for", formatDuration(r.KeepFiringFor))
 	put("absent_for", formatDuration(r.AbsentFor))
-	if r.IncludeOverdue {
-		put("include_overdue", "true")
+	if r.IncludeOverdue || r.IgnoreOverdue {
+		put("include_overdue", strconv.FormatBool(r.IncludeOverdue))
 	}
 	put("max_age", formatDuration(r.MaxAge))
 	if r.Limit > 0 {
@@ -72,8 +72,8 @@ func (r *Rule) settings() (list []setting) {
 	}
 
 	put("offline", r.Offline)
-	if r.NotifyLate {
-		put("notify_late", "true")
+	if r.NotifyLate || r.IgnoreLate {
+		put("notify_late", strconv.FormatBool(r.NotifyLate))
 	}
 	if r.OnBoard {
 		put("on_board", "true")

@@ -63,7 +63,8 @@ type Incident struct {
 	Over  bool // the episode had fired or had no data, and the transition ends it
 	Late  bool // the episode is historical, but people are to be notified of it
 
-	// Replaces is the Start of a live episode whose record a backlog has corrected, or 0.
+	// Replaces is the Start of a live episode whose record a backlog has corrected, or 0. Without Over, the record
+	// is withdrawn.
 	Replaces int64
 }
 

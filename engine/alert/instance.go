@@ -8,19 +8,30 @@ import (
 	"signalbox/internal/feature"
 )
 
-// instance is a handle on the live alert of one key. It is valid only during the ruleState.update call that created it.
+// instance is a handle on the live alert of one key, or on its replay.
+// It is valid only during the ruleState.update call that created it.
 type instance struct {
 	*key
 	recovery *recovery // never nil
 	rule     *ruleState
-	k        int32 // the key's index in rule.keys
+	k        int32   // the key's index in rule.keys
+	replay   *replay // nil for the live alert
 }
 
 // peekTexts returns the alert's texts without allocating a slot for them; see ruleState.peekTexts.
-func (a instance) peekTexts() *texts { return a.rule.peekTexts(a.k) }
+func (a instance) peekTexts() *texts {
+	if a.replay != nil {
+		return &a.replay.texts
+	}
+	return a.rule.peekTexts(a.k)
+}
 
 // texts returns the alert's texts for modification, and allocates a slot for them if necessary.
 func (a instance) texts() *texts {
+	if a.replay != nil {
+		return &a.replay.texts
+	}
+
 	if a.text < 0 {
 		a.text = int32(len(a.rule.texts))
 		a.rule.texts = append(a.rule.texts, texts{})
@@ -64,7 +75,7 @@ func (a instance) elapse() {
 
 	w.Stays, w.Outlasts = !a.rule.fades(), a.rule.outlasts()
 	at, why := a.Elapse(&w)
-	if a.State() == noData {
+	if a.State() == noData && a.replay == nil {
 		why = a.offlineReason(at)
 		a.updateSilentValue()
 	}
@@ -90,7 +101,7 @@ func (a instance) describe(x *reading) {
 // the episode is dated from since.
 func (a instance) apply(x *reading, since int64, why string) {
 	r := a.rule
-	mayStart := r.hasRoom()
+	mayStart := r.hasRoom() || a.replay != nil
 	was := a.Active()
 	unconfirmed := a.Unconfirmed() != 0
 
@@ -102,6 +113,9 @@ func (a instance) apply(x *reading, since int64, why string) {
 		why = refuted
 	}
 
+	if r.replays() {
+		a.KeepFromLastTrue(&r.timing)
+	}
 	if unconfirmed && a.Unconfirmed() == 0 {
 		a.confirm()
 	}
@@ -113,7 +127,7 @@ func (a instance) apply(x *reading, since int64, why string) {
 		a.emit(x.at, why) // Pending is emitted even if the alert fires in the next statement.
 	}
 	a.emit(x.at, cmp.Or(a.Settle(x.at, &r.timing), why))
-	if r.def.severity >= 0 {
+	if r.def.severity >= 0 && a.replay == nil {
 		a.reportSeverity(x.at)
 	}
 }
@@ -125,7 +139,10 @@ func (a instance) confirm() {
 }
 
 // end ends the alert for a reason other than a reading.
-func (a instance) end(at int64, why string) {
+func (a instance) end(at int64, why string) { a.undergo(input{kind: inputStop, at: at, why: why}) }
+
+// stop is end without an entry in the journal.
+func (a instance) stop(at int64, why string) {
 	if a.Over() {
 		return
 	}
@@ -138,8 +155,17 @@ func (a instance) end(at int64, why string) {
 func (a instance) setBack(t int64) {
 	a.cutoff = nil
 	a.recovery.setBack(a, t)
+	a.finishJournal(t)
+	a.forgetPast()
 	a.SetBack(t, &a.rule.timing)
 	a.peekTexts().setBack(t)
+}
+
+// forgetPast drops all that a replay could start from.
+func (k *key) forgetPast() {
+	k.trail = trail{}
+	k.journal = nil
+	k.setLateness(lateness{lag: k.lateness().lag})
 }
 
 // hasRoom reports whether the limit of a rule lets another alert start.
@@ -166,5 +192,22 @@ func (a instance) remember(x *reading) {
 		x.keepTexts(a.texts())
 	} else {
 		x.keepExtra(a.texts())
+	}
+}
+
+// decides reports whether a reading determines the state of an alert, whatever came before it.
+func (a instance) decides(x *reading) bool {
+	w := &a.rule.timing
+	// With a resolve condition, a false expr only interrupts an alert that has not fired for certain.
+	interrupts := !w.Resolves || (w.Hold > 0 && (a.State() != firing || a.Unconfirmed() != 0))
+	return x.cond == yes || (x.cond == no && interrupts) || (w.Resolves && x.resolve == yes)
+}
+
+// noteDecided records a live reading with the timestamp stamp as the newest deciding one, if it decides.
+func (a instance) noteDecided(x *reading, stamp int64) {
+	if !a.rule.replays() {
+		a.recovery.noteLive(a, x, stamp)
+	} else if a.decides(x) {
+		a.decided = stamp
 	}
 }

@@ -179,7 +179,7 @@ func (a instance) loseRow(at int64, why string) {
 	a.end(at, why)
 	a.recovery.dropVerdict()
 	if a.rule.timing.Absent > 0 {
-		a.Forget(&a.rule.timing)
+		a.undergo(input{kind: inputForget, at: at})
 	}
 }
 
@@ -290,7 +290,7 @@ func (a instance) refreshTexts(x *reading) {
 // again from now on.
 func (a instance) changeResult(x *reading, byTable bool) {
 	if a.judged.result == resultNoRow {
-		a.Expect(a.judged.at, x.at, &a.rule.timing)
+		a.undergo(input{kind: inputExpect, at: x.at, from: a.judged.at})
 	}
 	if byTable {
 		a.recovery.dropVerdict() // The verdict was evaluated against the old rows.
@@ -329,6 +329,9 @@ func (a instance) followTable(x *reading, why string, re *Reevaluation, missedRe
 		}
 		a.reevaluate(x, why, re.NoDataAfter)
 		a.Sustain(seen, w)
+		if j := a.journal; j != nil {
+			j.inputs[j.position(max(x.at, j.floor))-1].to = seen
+		}
 	default:
 		a.reevaluate(x, why, re.NoDataAfter)
 	}

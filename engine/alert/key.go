@@ -32,9 +32,12 @@ const (
 type (
 	tri     = alertstate.Tri
 	machine = alertstate.Machine
+	timing  = alertstate.Timing
 )
 
 var stateNames = [...]State{Inactive, Pending, Firing, NoData, Resolved}
+
+func newMachine() machine { return alertstate.New() }
 
 func later(t, d int64) int64 { return alertstate.Later(t, d) }
 
@@ -52,10 +55,12 @@ type key struct {
 	// decided is the event time of the newest reading that decides the state; see instance.decides. It is one higher
 	// where further rows with that timestamp must count as older.
 	decided int64
-	// preceded is the value that decided had before the current episode.
-	preceded int64
 
-	outage *recovery // nil if there is nothing to remember about outages or late readings
+	trail   trail     // empty while the key has a journal
+	journal *journal  // nil for a healthy key
+	late    *lateness // nil if it is zero
+
+	outage *recovery // nil with feature.AlertReplays, and if there is nothing to remember about late readings
 	cutoff *cutoff   // nil if the key needs none
 	judged judgement
 }
@@ -64,9 +69,37 @@ type key struct {
 func (k *key) clone() key {
 	c := *k
 	c.message = k.message.clone()
+	c.journal = k.journal.clone()
+	if k.late != nil {
+		c.late = &lateness{k.late.lag, k.late.strays.clone()}
+	}
 	c.outage = k.outage.clone()
 	c.cutoff = k.cutoff.clone()
 	return c
+}
+
+// lateness is what a key remembers about readings that are late without an outage. Few keys have any.
+type lateness struct {
+	lag    lag
+	strays *strays // nil until a reading is too old for the journal
+}
+
+func (k *key) lateness() lateness {
+	if k.late == nil {
+		return lateness{}
+	}
+	return *k.late
+}
+
+func (k *key) setLateness(x lateness) {
+	switch {
+	case x == lateness{}:
+		k.late = nil
+	case k.late == nil:
+		k.late = new(x)
+	case *k.late != x:
+		*k.late = x
+	}
 }
 
 // delay is how old the last current reading of a key was when it arrived.
@@ -98,7 +131,7 @@ func (k *key) dueByRule() int64 { return later(k.Due(), k.skew()) }
 
 // awaitsAgent reports whether CatchUp has to visit the key.
 func (k *key) awaitsAgent() bool {
-	return k.Deferred() || k.Unconfirmed() != 0 || k.outage.awaitsAgent()
+	return k.Deferred() || k.Unconfirmed() != 0 || k.journal.unsettled() || k.lateness().strays.waits() || k.outage.awaitsAgent()
 }
 
 // texts holds what an alert displays, mostly taken from the last relevant reading. A transition that a timer causes has
@@ -145,6 +178,7 @@ type ruleState struct {
 	keys         []key
 	texts        []texts // indexed by key.text
 	lastReadings lastReadings
+	rows         tableRows
 	group        *keyGroup
 	traceOf      []int32 // index in group.traces, traceUnknown or traceNoRoom
 
@@ -183,7 +217,11 @@ func (r *ruleState) update(k int32, change func(a instance)) {
 	// Most keys have no recovery state. They borrow the spare, and get their own only if the change wrote to it.
 	key := &r.keys[k]
 	x := cmp.Or(key.outage, &r.spare)
-	change(instance{key, x, r, k})
+	a := instance{key: key, recovery: x, rule: r, k: k}
+	change(a)
+	if key.journal != nil {
+		a.trimJournal()
+	}
 	switch {
 	case *x == recovery{}:
 		key.outage = nil
@@ -226,6 +264,9 @@ func (r *ruleState) adopt(old *ruleState) {
 	r.keys = old.keys
 	r.texts = old.texts
 	r.lastReadings = old.lastReadings
+	if r.def.From == old.def.From {
+		r.rows = old.rows
+	}
 	r.clock, r.progress, r.agents = old.clock, old.progress, old.agents
 	r.active = old.active
 	r.merges = old.merges
@@ -248,10 +289,35 @@ func (r *ruleState) adopt(old *ruleState) {
 		// The new rule has an empty timer heap. Resetting queued makes update schedule the key in it.
 		a.queued = never
 		a.recovery.adopt(a, sameColumns && sameConditions, keepsColumns)
+		if !sameColumns {
+			a.forgetColumns()
+		}
 		if !sameFingerprints {
 			a.forgetMessage(old.features())
 		}
 	})
+}
+
+// forgetColumns drops the extra columns that a replay would show, after an edit to other columns.
+func (a instance) forgetColumns() {
+	if s := a.lateness().strays; s != nil {
+		s.state.texts.extra = nil
+	}
+
+	j := a.journal
+	if j == nil {
+		return
+	}
+
+	j.base.texts.extra = slices.Clone(a.peekTexts().extra)
+	for i := range j.inputs {
+		j.inputs[i].extra = nil
+	}
+	for _, list := range [][]episode{j.records, j.found} {
+		for i := range list {
+			list[i].texts.extra = nil
+		}
+	}
 }
 
 // adoptColumns keeps the texts of the columns that both versions of the rule show, because a silent device will not
@@ -279,7 +345,12 @@ func (r *ruleState) add(packed string) int32 {
 	r.index[packed] = k
 	r.packed = append(r.packed, packed)
 	r.lastReadings.add(k)
-	r.keys = append(r.keys, key{machine: alertstate.New(), queued: never, text: -1})
+
+	// Keys are large, and append would leave up to a quarter of their array unused.
+	if n := len(r.keys); n == cap(r.keys) && n >= sliceKeys {
+		r.keys = append(make([]key, 0, n+n/16), r.keys...)
+	}
+	r.keys = append(r.keys, key{machine: newMachine(), queued: never, text: -1})
 	return k
 }
 
@@ -289,7 +360,7 @@ func (r *ruleState) evict() int {
 	var idle []int32
 	for k := range r.keys {
 		key := &r.keys[k]
-		hasPast := key.outage != nil && key.outage.past != nil
+		hasPast := key.journal.unsettled() || key.lateness().strays.waits() || (key.outage != nil && key.outage.past != nil)
 		if key.seq == 0 && !key.Active() && !hasPast {
 			idle = append(idle, int32(k))
 		}
@@ -339,6 +410,10 @@ func (r *ruleState) evict() int {
 	clear(r.keys[n:])
 	r.keys = r.keys[:n]
 	r.packed = r.packed[:n]
+	r.rows.removeKeys(func(packed string) bool {
+		_, kept := r.index[packed]
+		return !kept
+	})
 
 	for k := range r.keys {
 		r.schedule(int32(k))

@@ -60,10 +60,8 @@ func (s *Set) KnownKeys(rule int) (list []KnownKey) {
 
 		x := KnownKey{Agent: r.agents[key.agent], Last: key.Last(), Labels: r.def.byLabels(r.packed[k]),
 			packed: r.packed[k], reading: slices.Clone(r.lastReadings.of(k)), judged: key.judged,
-			delay: key.delay, extra: slices.Clone(tx.extra)}
-		if key.outage != nil {
-			x.lag = key.outage.lag
-		}
+			delay: key.delay, lag: key.lateness().lag, extra: slices.Clone(tx.extra)}
+
 		if r.def.Expr == "" { // With an expr, the value would be that of an alert that only the replay had.
 			x.value = tx.value
 		}
@@ -125,7 +123,7 @@ func (a instance) takeOver(x *KnownKey, now, since int64, parked bool) {
 
 	a.delay = x.delay
 	if x.lag != (lag{}) {
-		a.recovery.lag = x.lag
+		a.setLateness(lateness{x.lag, a.lateness().strays})
 	}
 	a.judged = x.judged
 	a.storeReading(x.reading, false)
@@ -140,7 +138,7 @@ func (a instance) takeOver(x *KnownKey, now, since int64, parked bool) {
 	} else {
 		since = max(since, now-r.timing.Absent) // No alert may be dated before its rule was applied.
 	}
-	a.Expect(min(x.Last, now), since, &r.timing)
+	a.undergo(input{kind: inputExpect, at: since, from: min(x.Last, now)})
 }
 
 // listeningSince returns when the cluster last came back up. A new rule has not recorded that, but the older rules

@@ -11,6 +11,9 @@ import (
 
 // id returns the ID of an alert: the hex of hash(group, rule, by values sorted by label).
 func (c *compiled) id(packed string) string {
+	if c.heir.id != "" && packed == c.heir.packed {
+		return c.heir.id
+	}
 	var b []byte
 	for _, s := range [...]string{c.Group, c.Name} {
 		b = binary.AppendUvarint(b, uint64(len(s)))

@@ -271,3 +271,29 @@ func (s *Set) Trace(group, rule string, labels []Label) (t Trace, ok bool) {
 	}
 	return Trace{}, false
 }
+
+// TestsForNull reports whether a condition of the rule can tell NULL from other values.
+func (r *Rule) TestsForNull() bool { return testsForNull(r.Expr) || testsForNull(r.Resolve) }
+
+// nullFunctions are the functions through which a condition can tell NULL from other values.
+var nullFunctions = []string{"coalesce", "equal_null", "ifnull", "isnotnull", "isnull", "nvl", "nvl2", "zeroifnull"}
+
+func testsForNull(condition string) (found bool) {
+	e, err := sql.ParseExpr(condition)
+	if err != nil {
+		return false
+	}
+
+	sql.Walk(e, func(n sql.Node) bool {
+		switch n := n.(type) {
+		case *sql.IsNull, *sql.IsDistinct, *sql.IsBool:
+			found = true
+		case *sql.Binary:
+			found = found || n.Op == "<=>"
+		case *sql.Call:
+			found = found || slices.Contains(nullFunctions, n.Name)
+		}
+		return !found
+	})
+	return found
+}

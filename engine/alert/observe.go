@@ -34,12 +34,24 @@ type Observation struct {
 	Senders func(f func(agent string))
 	// Open returns the time of the reading that changed row i, if the row's period is still open. It may be nil.
 	Open func(i int, stamp int64) (at int64, open bool)
+	// Date replaces Open with feature.AlertSources. It dates the window in row i. It may be nil.
+	Date func(i int, stamp int64) WindowDate
+	// Lead is how long after the time as of which it counts the row of a closed window becomes known.
+	Lead int64
+
+	// Row identifies the row of a table behind row i, and is never 0. It is nil if rows are never revised.
+	Row      func(i int) uint64
+	Tracking Tracking
+
 	// Certified returns the time up to which an agent had sent everything before these rows. It is nil if that is
 	// unknown.
 	Certified func(agent string) int64
 	// Timely reports whether the rows with an event time arrived in time, and only waited in a table. Nil means that
 	// none did.
 	Timely func(at int64) bool
+	// KeepsTimes says that such rows count as of their own time, because the table holds rows back only while an agent
+	// is late. Otherwise they count as of when they stopped waiting.
+	KeepsTimes bool
 	// Delayed returns the agent whose outage delayed row i, or "". Nil means that no row was delayed.
 	Delayed func(i int) string
 	// Overtakes reports whether an agent's live readings are arriving ahead of its backlog. Nil means that no agent's
@@ -64,6 +76,16 @@ type Observation struct {
 	KeepsNull bool
 }
 
+// WindowDate says as of when the row of a window counts.
+type WindowDate struct {
+	At int64
+	// End is the end of a window whose row changes with each reading, and At is then the time of that reading. End is 0
+	// for a window that appears only when it has closed.
+	End     int64
+	Open    bool // current readings can still change the window
+	Partial bool // it is a sliding window that is not full yet, and does not count
+}
+
 // Disordered returns the number of recent readings that arrived out of order: Stats().Disordered plus
 // Stats().Overtaken.
 func (s *Set) Disordered() uint64 { return s.stats.Disordered + s.stats.Overtaken }
@@ -77,6 +99,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 
 	r := s.rules[rule]
 	o := observer{classifier: newClassifier(&obs, r.features()), rows: r.columns(rows), remembers: r.remembersTexts()}
+	o.resolves = r.timing.Resolves
 	o.limitAge(r.def.MaxAge)
 	o.rows.hide(rows.Len, obs.Hidden)
 	s.stats.Rows += uint64(rows.Len)
@@ -97,12 +120,26 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 			continue
 		}
 
+		if r.def.heir.id != "" {
+			r.handOver(k, truth(o.rows.cond, i), o.Tick)
+		}
+
+		first := i
 		if skipsRuns {
 			for end := o.endOfQuietRun(r, k, i); i < end; i++ {
 				r.trace(k, o.rows.value, i, o.rows.time.I64[i], true)
 			}
 		}
-		r.update(k, func(a instance) { o.observe(a, i) })
+
+		r.update(k, func(a instance) {
+			if o.replays {
+				o.extendTrail(a, first, i)
+			}
+			o.observe(a, i)
+		})
+		if len(o.departures) > 0 {
+			o.applyDepartures(r)
+		}
 	}
 
 	o.reportRepeats(r)
@@ -115,6 +152,17 @@ type observer struct {
 	rows      ruleColumns
 	remembers bool          // caches ruleState.remembersTexts
 	repeated  []repeatedKey // alerts whose severity reportRepeats checks after the batch
+
+	departures   []departure // those that the current row has revealed
+	backlogAgent string      // arrival.delayedBy of the current row
+}
+
+// windowOf returns the identity of row i if it is that of a window, and otherwise 0.
+func (o *observer) windowOf(i int) uint64 {
+	if o.Row == nil || !o.Windows {
+		return 0
+	}
+	return o.Row(i)
 }
 
 // observe classifies row i and evaluates it according to its class.
@@ -122,13 +170,22 @@ func (o *observer) observe(a instance, i int) {
 	r, agent := a.rule, o.sender(a, i)
 	x := o.rows.reading(i, o.rows.time.I64[i])
 	stamp := x.at
-	in := o.classify(a.key, &a.recovery.lag, &x, r.agents[agent])
+	late := a.lateness()
+	in := o.classify(a.key, &late.lag, &x, r.agents[agent])
+	a.setLateness(late)
+	if in.class == classIgnored {
+		return
+	}
 
 	if in.corrected && o.Agent != nil && agent != 0 { // Otherwise it is the row of a window, which is always old.
 		r.set.stats.Behind++
 	}
 	r.trace(a.k, o.rows.value, i, in.measured, !o.Replayed)
 	x.at = in.at
+	if o.Tracking.Holders {
+		o.backlogAgent = in.delayedBy
+		o.track(a, &x, &in)
+	}
 
 	switch in.class {
 	case classDisordered:
@@ -143,9 +200,13 @@ func (o *observer) observe(a instance, i int) {
 		}
 	case classOvertaken:
 		r.set.stats.Overtaken++
-		o.observeLate(a, &x, in)
+		fallthrough
 	case classBacklog, classResent:
-		o.observeLate(a, &x, in)
+		if o.replays {
+			o.takeLate(a, &x, in)
+		} else {
+			o.observeLate(a, &x, in)
+		}
 	default:
 		// The row is classLive, classWaited or classOvertaking, so the live alert evaluates it.
 		if in.setsBack {
@@ -154,10 +215,12 @@ func (o *observer) observe(a instance, i int) {
 		if o.Agent != nil || !o.features.Has(feature.DeviceWatermarks) { // For a table's row, Sight records the agent.
 			a.sentBy(agent)
 		}
-		if in.class == classOvertaking {
+		if in.class == classOvertaking && o.replays {
+			a.awaitBacklog(a.agentName(), o.Tick, o.Holds)
+		} else if in.class == classOvertaking {
 			a.recovery.overtake(a, &x, o.due())
 		}
-		o.observeLive(a, &x, in.decides)
+		o.observeLive(a, &x, &in)
 	}
 }
 
@@ -179,18 +242,29 @@ func (o *observer) sender(a instance, i int) int32 {
 // due returns the clock time until which a table may still hold rows that are newer than these.
 func (o *observer) due() int64 { return o.Tick + o.Holds }
 
-// observeLive evaluates a current reading. stamp is the reading's arrival.decides.
-func (o *observer) observeLive(a instance, x *reading, stamp int64) {
+// observeLive evaluates a current reading.
+func (o *observer) observeLive(a instance, x *reading, in *arrival) {
 	// A row with the same time as the last one says nothing about the device's clock.
 	if o.features.Has(feature.AlertDeviceTime) && x.at > a.Last() {
 		a.delay = o.delayOf(x.at, a.rule.clock, a.agentName(), a.delay)
 	}
 	if o.features.Has(feature.DeviceWatermarks) {
-		a.recovery.noteLive(a, x, stamp)
+		a.noteDecided(x, in.decides)
 	}
 
-	if o.Hidden != nil && o.Hidden(x.row) {
-		a.end(x.at, o.WhyHidden)
+	hidden := o.Hidden != nil && o.Hidden(x.row)
+	if o.replays {
+		o.noteLive(a, x, in)
+		if a.journal.waits() {
+			a.resume(x.at)
+		}
+		if hidden {
+			a.pass(x.at)
+			a.note(input{kind: inputStop, at: x.at, why: o.WhyHidden})
+		}
+	}
+	if hidden {
+		a.stop(x.at, o.WhyHidden)
 	}
 	if !a.Skip(x.at, x.cond, &a.rule.timing) {
 		confirmPending(&a.machine, x)

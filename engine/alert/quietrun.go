@@ -13,7 +13,7 @@ func (o *observer) skipsRuns() bool {
 	by := o.rows.by
 	oneKeyColumn := len(by) == 1 && !by[0].HasNulls()
 	plain := oneKeyColumn && !o.rows.time.HasNulls() && !o.rows.cond.HasNulls()
-	needsEveryRow := o.delayed || o.remembers || o.Hidden != nil
+	needsEveryRow := o.delayed || o.remembers || o.Hidden != nil || o.Date != nil || o.Tracking.Holders
 	return plain && o.features.Has(feature.AlertDeviceTime) && !needsEveryRow
 }
 
@@ -25,7 +25,7 @@ func (o *observer) endOfQuietRun(r *ruleState, k int32, i int) int {
 	times := v.time.I64
 	conds := v.cond.I64
 
-	idle := key.Over() && !key.outage.merges()
+	idle := key.Over() && key.journal == nil && !key.outage.merges()
 	quiet := idle && conds[i] == 0 && times[i] > key.Last() && times[i] >= o.oldest
 	if !quiet {
 		return i
@@ -45,6 +45,16 @@ func (o *observer) endOfQuietRun(r *ruleState, k int32, i int) int {
 		return i
 	}
 	return end
+}
+
+// extendTrail adds the last of the skipped rows, from first up to but not including end, to the key's trail.
+func (o *observer) extendTrail(a instance, first, end int) {
+	for i := max(first, end-trailLength); i < end; i++ {
+		at := o.rows.time.I64[i]
+		a.trail.advance(a.Last(), at)
+		a.trail.push(no, truth(o.rows.resolve, i))
+		a.Skip(at, no, &a.rule.timing)
+	}
 }
 
 // sameKey reports whether two rows certainly have the same value.

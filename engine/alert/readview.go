@@ -38,12 +38,13 @@ type ruleView struct {
 	state *ruleState // the rule in whose list of views this one is registered
 
 	// These fields are copied when the view is created.
-	def      *compiled
-	clock    int64
-	since    int64
-	declared int64
-	progress Progress
-	agents   []string
+	def       *compiled
+	clock     int64
+	since     int64
+	declared  int64
+	progress  Progress
+	agents    []string
+	tableRows tableRows // without holders
 
 	// These slices share their arrays with the rule. They are valid for the keys that have not been saved in rows.
 	packed       []string
@@ -81,6 +82,10 @@ func (s *Set) view(lock sync.Locker, listing bool) *ReadView {
 		x := &ruleView{state: r, def: r.def, clock: r.clock, since: r.timing.Since, declared: r.declared, progress: r.progress,
 			agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, lastReadings: r.lastReadings, listing: listing,
 			rows: cow.New(len(r.keys), blockKeys, func() []*keyState { return make([]*keyState, cow.ChunkRows) })}
+		if !listing {
+			x.tableRows.byID = maps.Clone(r.rows.byID)
+		}
+
 		r.views = append(r.views, x)
 		c.rules = append(c.rules, x)
 	}
@@ -190,6 +195,10 @@ func (c *ReadView) Encode(dst []byte) []byte {
 			}
 			r.progress.fields(f)
 			f.Pass(&r.agents)
+			if c.version >= 9 {
+				r.tableRows.fields(f)
+				r.def.heir.fields(f)
+			}
 
 			f.W.Int(len(r.keys))
 			r.each(c.lock, func(packed string, x *keyState) {

@@ -30,7 +30,9 @@ const (
 // readings at once. A second state machine, the past, evaluates the backlog and then the live readings in event-time
 // order. The past publishes the episodes that the live alert missed, and the merge ends when both machines agree.
 type recovery struct {
-	lag  lag
+	// preceded is the value that key.decided had before the current episode.
+	preceded int64
+
 	live liveStatus // the status of the live alert's latest episode
 
 	// verdict is the newest deciding reading, if it arrived late and the live alert has yet to evaluate it.
@@ -156,19 +158,6 @@ func (x *recovery) takeLate(a instance, r *reading, in arrival, due int64) {
 	if !a.rule.features().Has(feature.AlertEpisodes) || !x.mergeLate(a, r, in, due) {
 		x.takeAlone(a, r, in, due)
 	}
-}
-
-// CatchUp evaluates the newest backlog readings of agents that have delivered everything.
-func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent string) bool) []Transition {
-	r := s.rules[rule]
-	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool { return !r.keys[k].awaitsAgent() })
-	for _, k := range r.awaiting {
-		r.update(k, func(a instance) {
-			a.recovery.catchUp(a, now, noDataAfter, caughtUp)
-			a.expireIfOverdue()
-		})
-	}
-	return s.takeTransitions()
 }
 
 // catchUp advances the recovery of one key as far as its agent's delivered readings allow.
@@ -344,5 +333,42 @@ func (x *recovery) join(a instance) {
 	if a.Phase() == pending {
 		a.Continue(p.machine, tx.start, w)
 		a.emit(a.Last(), a.Settle(a.Last(), w))
+	}
+}
+
+// BeginReplays ends all recoveries when feature.AlertReplays begins. It publishes what they have found so far, and puts
+// the verdicts into journals.
+func (s *Set) BeginReplays() []Transition {
+	for _, r := range s.rules {
+		r.updateAll(func(k *key) bool { return k.outage != nil }, func(a instance) {
+			x := a.recovery
+			x.finishMerge(a)
+			x.release(a)
+			if x.past != nil {
+				x.endPast(a, x.past.Last(), noLaterReading)
+			}
+
+			if v := x.verdict; v != nil {
+				v.enterJournal(a)
+			}
+			*x = recovery{}
+		})
+	}
+	return s.takeTransitions()
+}
+
+// enterJournal adds a verdict to the key's journal as a late reading.
+func (v *verdict) enterJournal(a instance) {
+	j := a.openJournal()
+	j.stale = true
+	j.wait = wait{agent: a.rule.agents[v.agent], upload: v.upload, age: v.age, due: v.due}
+	j.noDataAfter = 60 * minute
+
+	e := input{at: v.at, from: v.at, cond: v.cond, resolve: v.resolve, late: true}
+	e.value, e.limit, e.extra, e.extremes = v.texts.value, v.texts.limit, v.texts.extra, v.texts.extremes
+	j.insert(e)
+	if v.cond == yes && v.since < v.at {
+		e.at = v.since
+		j.insert(e)
 	}
 }

@@ -58,7 +58,7 @@ func (x *recovery) takeAlone(a instance, r *reading, in arrival, due int64) {
 // takeStray evaluates a stray reading: a late one that no outage explains, such as one from a device's own buffer. No
 // agent will catch up to end its episode, so the current readings have to end it.
 func (x *recovery) takeStray(a instance, r *reading, recent bool) {
-	inLiveEpisode := r.cond == yes && a.Active() && r.at >= a.preceded
+	inLiveEpisode := r.cond == yes && a.Active() && r.at >= x.preceded
 	if recent && inLiveEpisode {
 		r.measure(&a.texts().extremes)
 		return
@@ -137,7 +137,7 @@ func (x *recovery) settleAlone(a instance, now int64) {
 	// The live alert continues the past's episode if that episode lasted until the live one began, began no later, and
 	// no live reading decided the state between the two.
 	lasted := p.State() == pending || p.Due() >= a.Episode()
-	continued := lasted && a.Episode() >= p.Episode() && a.preceded <= p.Last()
+	continued := lasted && a.Episode() >= p.Episode() && x.preceded <= p.Last()
 
 	switch {
 	case continued && a.State() == pending && !episodes:

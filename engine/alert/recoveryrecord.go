@@ -189,3 +189,19 @@ func (x *recovery) publishedPast() *past {
 	}
 	return nil
 }
+
+// correctEnd publishes a historical correction if a reading ended an episode earlier than the transition tr says. Live
+// transitions never go back in time, so a late all-clear gets the time of the no-data transition before it. During a
+// recovery, the past makes its own corrections.
+func (a instance) correctEnd(tr Transition, at int64) {
+	if !tr.Incident.Over || at < tr.Incident.Fired || a.recovery.phase() != phaseIdle {
+		return
+	}
+
+	tr.From = Firing
+	tr.At = at
+	tr.Historical = true
+	tr.Incident = new(*tr.Incident)
+	tr.Incident.Replaces = tr.Incident.Start
+	a.publish(tr)
+}

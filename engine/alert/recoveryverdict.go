@@ -30,14 +30,6 @@ type verdictWait struct {
 	age    int64 // for an upload, the age of the row that set due
 }
 
-// decides reports whether a reading determines the state of an alert, whatever came before it.
-func (a instance) decides(r *reading) bool {
-	w := &a.rule.timing
-	// With a resolve condition, a false expr only interrupts an alert that has not fired for certain.
-	interrupts := !w.Resolves || (w.Hold > 0 && (a.State() != firing || a.Unconfirmed() != 0))
-	return r.cond == yes || (r.cond == no && interrupts) || (w.Resolves && r.resolve == yes)
-}
-
 // noteLive records a live reading with the timestamp stamp as the newest deciding one, if it decides. That makes any
 // verdict obsolete.
 func (x *recovery) noteLive(a instance, r *reading, stamp int64) {
@@ -45,7 +37,7 @@ func (x *recovery) noteLive(a instance, r *reading, stamp int64) {
 		return
 	}
 	if r.cond == yes && !a.Active() {
-		a.preceded = a.decided
+		x.preceded = a.decided
 	}
 	a.decided = stamp
 	x.dropVerdict()

@@ -169,8 +169,12 @@ func (r *ruleState) reevaluate(k int32, x *reading, why string, re *Reevaluation
 func (a instance) reevaluate(x *reading, why string, noDataAfter int64) {
 	w := &a.rule.timing
 	timerMatters := a.State() == pending || (w.IsEvent() && x.cond == yes)
-	if timerMatters && a.timerUnconfirmed(x.at) {
+	if (timerMatters && a.timerUnconfirmed(x.at)) || a.holdsTimer() {
 		x.at = a.Last()
+	}
+
+	if a.rule.replays() {
+		a.openJournal()
 	}
 
 	before := a.machine
@@ -180,8 +184,19 @@ func (a instance) reevaluate(x *reading, why string, noDataAfter int64) {
 
 	// The backlog may hold a newer reading, so the past only learns of a changed result.
 	changed := a.Active() != before.Active() || a.Clearing() != before.Clearing()
-	if a.recovery.merges() && (changed || (w.IsEvent() && a.Seen() != before.Seen())) {
+	changed = changed || (w.IsEvent() && a.Seen() != before.Seen())
+	if a.recovery.merges() && changed {
 		a.recovery.enqueueReading(a, x, liveReading)
+	}
+
+	// A true result also keeps the alert from running out of data, which takes far longer than a minute.
+	if j := a.journal; j != nil && (changed || why != "" || (x.cond == yes && j.position(x.at-minute) == len(j.inputs))) {
+		e := readingInput(x)
+		e.kind = inputRejudge
+		e.from = max(a.Last(), a.decided, a.judged.at)
+		e.why = why
+		j.noDataAfter = noDataAfter
+		a.note(e)
 	}
 }
 
@@ -205,6 +220,8 @@ func (s *Set) Gone(rule int, rows *column.Batch, at int64, why string) []Transit
 // them. name is the rule's name, or "" if the rule was expecting none of those keys.
 func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ended []Transition, name string) {
 	r := s.rules[rule]
+	r.rows.removeKeys(func(packed string) bool { return r.def.matching([]string{packed}, by) != nil })
+
 	for _, k := range r.matching(by) {
 		if r.keys[k].Last() != unset {
 			name = r.def.Name
@@ -214,7 +231,7 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 			a.end(at, why)
 			a.cutOff(at)
 			a.storeReading(nil, true)
-			a.Forget(&r.timing)
+			a.undergo(input{kind: inputForget, at: at})
 			a.forgetMessage(r.features())
 			a.recovery.forget(a)
 		})
@@ -226,14 +243,16 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 // firing alert changes to no-data. A pending alert ends, unless its row has merely expired, which means that its last
 // reading is older than expiredBefore.
 func (s *Set) Deleted(rule int, rows *column.Batch, at, expiredBefore int64) []Transition {
-	s.rules[rule].updateRows(rows, func(a instance) {
-		if outlasts := a.Last() < expiredBefore && a.rule.outlasts(); a.State() == pending && !outlasts {
-			a.end(at, "nothing more was heard")
-		}
-		a.Lose(&a.rule.timing)
-		a.emit(at, "")
-	})
+	s.rules[rule].updateRows(rows, func(a instance) { a.expireRow(at, a.Last() < expiredBefore) })
 	return s.takeTransitions()
+}
+
+// expireRow handles the deletion of a row without anything being known about its device.
+func (a instance) expireRow(at int64, expired bool) {
+	if outlasts := expired && a.rule.outlasts(); a.State() == pending && !outlasts {
+		a.end(at, "nothing more was heard")
+	}
+	a.undergo(input{kind: inputExpire, at: at, from: max(a.Last(), a.decided)})
 }
 
 // updateRows calls update for the key of each row, and skips rows with unknown keys.

@@ -38,13 +38,16 @@ func (r *ruleState) inherit(old *ruleState, at int64) {
 	old.copyKeys()
 	r.inheritSilences(old)
 
-	r.updateAll(func(k *key) bool { return !k.Over() }, func(a instance) {
-		tx := a.texts()
-		tr := a.transition(&a.machine, tx, a.Announce(at, &r.timing), RenamedReason+old.def.Name)
-		tr.Incident = new(tx.incident(&a.machine))
-		a.label(&tr, &a.machine, tx)
-		a.publish(tr)
-	})
+	r.updateAll(func(k *key) bool { return !k.Over() }, func(a instance) { a.announce(at, RenamedReason+old.def.Name) })
+}
+
+// announce reports the alert's state to consumers that have never seen its ID.
+func (a instance) announce(at int64, why string) {
+	tx := a.texts()
+	tr := a.transition(&a.machine, tx, a.Announce(at, &a.rule.timing), why)
+	tr.Incident = new(tx.incident(&a.machine))
+	a.label(&tr, &a.machine, tx)
+	a.publish(tr)
 }
 
 // inheritSilences copies each silence that selects alerts by the former name, group or alert ID, and rewrites the copy

@@ -178,6 +178,9 @@ func (o *observer) observeRepeat(a instance, x *reading, stamp int64) {
 	case !a.Active():
 	case x.cond == yes:
 		confirmPending(&a.machine, x)
+		if w.IsEvent() {
+			a.note(input{kind: inputRepeat, at: max(x.at, a.Seen())})
+		}
 		a.Sustain(max(x.at, a.Seen()), w)
 		if a.recovery.merges() && w.IsEvent() {
 			a.recovery.enqueueReading(a, x, liveReading)
@@ -186,14 +189,20 @@ func (o *observer) observeRepeat(a instance, x *reading, stamp int64) {
 		// The first copy of this row was too old to end the alert.
 		ending := *x
 		ending.at = stamp
-		a.recovery.noteLive(a, &ending, stamp)
+		a.noteDecided(&ending, stamp)
 		a.hear(stamp, o.NoDataAfter)
 		a.evaluate(&ending, "")
 	}
 
 	// The repeat shows that the agent is online, so stop deferring and run the timers.
+	if a.holdsTimer() {
+		return
+	}
 	a.Defer(0, w)
 	for a.Due() < x.at {
+		if o.replays && !a.Calming() {
+			a.openJournal()
+		}
 		a.elapse()
 	}
 

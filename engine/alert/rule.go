@@ -34,11 +34,17 @@ type Rule struct {
 
 	Labels, Annotations []Label // values are templates; sorted by name
 
-	OnBoard    bool // managed agents evaluate the rule too
-	NotifyLate bool // episodes that are found in late readings cause notifications too
+	OnBoard bool // managed agents evaluate the rule too
+	// With feature.AlertDefaults, episodes that are found in late readings cause notifications unless IgnoreLate is set.
+	// NotifyLate asks for them at any level, and also if the episode is doubtful.
+	NotifyLate, IgnoreLate bool
 
 	// IncludeOverdue also alerts for the keys in history that had been silent for AbsentFor before the rule was applied.
-	IncludeOverdue bool
+	// With feature.AlertDefaults, the rule does so unless IgnoreOverdue is set.
+	IncludeOverdue, IgnoreOverdue bool
+
+	// OneAlert stands for by: []. ByDevice says that the rule has no by, and that By is the device key of its source.
+	OneAlert, ByDevice bool
 
 	// Offline says what a pending alert does while its agent is offline: offlineFire, offlineWait, or "" to wait only
 	// for vehicles.
@@ -53,6 +59,11 @@ const (
 	offlineFire = "fire" // fire as unconfirmed, a minute after the for duration
 	offlineWait = "wait" // wait for the backlog, and do not count the time before a restart of the agent
 )
+
+// AlertsOverdue reports whether a new rule alerts for the keys that have already been silent for AbsentFor.
+func (r *Rule) AlertsOverdue(features feature.Set) bool {
+	return r.IncludeOverdue || (features.Has(feature.AlertDefaults) && !r.IgnoreOverdue)
+}
 
 // Level returns the lowest feature level at which every node can read the rule.
 func (r *Rule) Level() int {

@@ -192,7 +192,10 @@ func (f *ruleFile) rule(n *yamlfile.Node, g *group) {
 	r.Line = n.Get("alert").Value.Line
 	r.OnBoard = y.OnBoard
 	r.MaxAge = int64(y.MaxAge)
+	r.OneAlert = n.Get("by") != nil && len(r.By) == 0
 	r.IncludeOverdue = y.IncludeOverdue
+	r.IgnoreOverdue = n.Get("include_overdue") != nil && !y.IncludeOverdue
+	r.IgnoreLate = n.Get("notify_late") != nil && !y.NotifyLate
 	r.NotifyLate, r.Offline = y.NotifyLate, strings.TrimSpace(y.Offline)
 
 	if err := r.Validate(); err != nil {

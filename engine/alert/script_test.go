@@ -193,11 +193,11 @@ func (s *scene) result() string {
 		list = append(list, describeTransition(&t))
 	}
 	s.out = nil
-	phase := phaseIdle
-	if keys := s.set.rules[0].keys; len(keys) > 0 {
-		phase = keys[0].outage.phase()
+	phase := "idle"
+	if keys := s.set.rules[0].keys; len(keys) > 0 && keys[0].journal.unsettled() {
+		phase = "waiting"
 	}
-	return fmt.Sprintf("| %-7s | %s", [...]string{"idle", "alone", "merging", "dormant"}[phase], strings.Join(list, "; "))
+	return fmt.Sprintf("| %-7s | %s", phase, strings.Join(list, "; "))
 }
 
 func describeTransition(t *Transition) string {
@@ -205,6 +205,9 @@ func describeTransition(t *Transition) string {
 	text, x := fmt.Sprint(t.To, " ", at(t.At)), t.Incident
 	if t.Historical {
 		text = "past " + text
+	}
+	if x.Replaces != 0 && !x.Over {
+		return fmt.Sprint("withdrawn ", at(x.Replaces))
 	}
 	if x.Late && t.To != Pending && t.To != Inactive {
 		text += " late"

@@ -137,7 +137,13 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 		old.detachViews()
 		i := slices.IndexFunc(next.rules, old.sameName)
 		if i >= 0 && slices.Equal(next.rules[i].def.by, old.def.by) {
+			old.settleBefore(&next.rules[i].def.Rule)
 			next.rules[i].adopt(old)
+			next.rules[i].setHeir(old.def.heir)
+			continue
+		}
+
+		if i >= 0 && next.rules[i].takeShared(old) {
 			continue
 		}
 
@@ -151,6 +157,7 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 		old.updateAll(func(*key) bool { return true }, func(a instance) {
 			a.end(at, why)
 			a.recovery.finishMerge(a)
+			a.finishJournal(at)
 		})
 	}
 
@@ -159,6 +166,28 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 	s.SetExternalURL(s.url)
 	s.recountKeptBytes()
 	return s.takeTransitions(), nil
+}
+
+// settleBefore settles the journals if an edit changes the rule's timers, so that a replay does not apply the new
+// durations to episodes that are over.
+func (r *ruleState) settleBefore(next *Rule) {
+	was := &r.def.Rule
+	if was.For == next.For && was.KeepFiringFor == next.KeepFiringFor && was.AbsentFor == next.AbsentFor && was.Resolve == next.Resolve {
+		return
+	}
+
+	r.updateAll(func(k *key) bool { return k.journal != nil && !k.journal.unsettled() }, func(a instance) {
+		j := a.journal
+		until := min(r.clock, a.frontier())
+		if until != unset {
+			until -= a.skew()
+		}
+
+		// An input without an effect makes the replay run the timers up to its time.
+		j.insert(input{kind: inputFade, at: until, from: unset})
+		a.settle(len(j.inputs))
+		j.floor = j.base.Last()
+	})
 }
 
 // SetExternalURL sets the address of the web UI, which templates read as $externalURL.

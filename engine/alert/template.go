@@ -40,6 +40,7 @@ type compiled struct {
 
 	severity int    // index in labels of the severity if it is a template, or -1
 	url      string // $externalURL
+	heir     heir
 }
 
 func compile(r Rule) (*compiled, error) {

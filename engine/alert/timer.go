@@ -34,7 +34,20 @@ func (a instance) expire() {
 	byRule := later(at, a.skew())
 	now := r.clock - a.skew()
 
+	// A backlog may disprove what the timer does, so a replay must be able to start before it.
+	if r.replays() && !a.Calming() {
+		a.openJournal()
+	}
+
+	// If absent_for overtakes a timer that waits for the agent, a replay has to restore their order.
+	if overtaken := at < a.Due() && !a.NextIsDue(&r.timing); overtaken && r.replays() && !a.Calming() {
+		a.awaitBacklog(a.agentName(), r.clock, 0)
+		a.journal.stale = true
+	}
+
 	switch {
+	case a.holdsTimer():
+		a.Defer(now+lookSoon, &r.timing)
 	case !a.NextIsDue(&r.timing) || r.heard(a.agentName()) > byRule:
 		// The deadline does not depend on the agent, or the agent has sent everything up to it.
 		a.elapse()
@@ -59,7 +72,7 @@ func (a instance) expire() {
 // expireIfOverdue ends the extra minute of a deferred pending alert on time, even while other agents hold the rule's
 // clock back.
 func (a instance) expireIfOverdue() {
-	if a.Deferred() && a.overdue(a.FiresAt(&a.rule.timing)) && !a.waitsForAgent() {
+	if a.Deferred() && a.overdue(a.FiresAt(&a.rule.timing)) && !a.waitsForAgent() && !a.holdsTimer() {
 		a.expire()
 	}
 }

@@ -26,7 +26,7 @@ func (p *planner) readRules() {
 		rules, errs := alert.ParseRules([]byte(f.Text), f.Name)
 		p.addMistakes(File{}, errs...)
 		for _, r := range rules {
-			d := &Rule{Rule: r, file: f.Name, Set: p.change.Set}
+			d := &Rule{Rule: p.withoutLaterDefaults(r), file: f.Name, Set: p.change.Set}
 			if r.Level() > *p.Level {
 				p.addMistakes(File{}, d.mistake(
 					"the alert %s uses a feature that not every node supports yet: apply it when all of them run this release", d.ID()))
@@ -111,7 +111,8 @@ func (p *planner) buildRule(r, old *Rule) *Rule {
 	}
 
 	next := *r
-	err := p.planRule(&next, r.Rule, &recordingCatalog{Catalog: p}, same)
+	next.Rule = p.withDefaultBy(r.Rule, p.next, p)
+	err := p.planRule(&next, next.Rule, &recordingCatalog{Catalog: p}, same)
 	if err == nil && p.features().Has(feature.RuleAnalysis) { // At lower levels, its first row suspends such a rule.
 		err = next.checkTypes()
 	}
@@ -267,7 +268,7 @@ func (s *State) timeOf(known analyze.Catalog, from string) string {
 // sharedAlertWarning returns a warning if a rule without by reads the rows of several devices, and otherwise "".
 func (p *planner) sharedAlertWarning(rule *Rule) string {
 	for _, name := range rule.Sources {
-		if r := p.next.Find(name); r != nil && len(rule.By) == 0 && len(r.Entity) > 0 {
+		if r := p.next.Find(name); r != nil && len(rule.By) == 0 && !rule.OneAlert && len(r.Entity) > 0 {
 			return fmt.Sprintf("the rows of %s come from several devices, which would share one alert; "+
 				"for one alert per device write by: [%s]", r.Name, strings.Join(r.Entity, ", "))
 		}
@@ -300,6 +301,11 @@ func (p *planner) slidingWindowWarning(rule *Rule) string {
 		return ""
 	}
 
+	// A rule that knows which window a row belongs to judges only the full one.
+	if p.features().Has(feature.AlertSources) && p.next.PeriodOf(rule, false) != nil {
+		return ""
+	}
+
 	for _, name := range rule.Sources {
 		r := p.next.Find(name)
 		if r == nil || r.Kind != KindStreaming || r.Query.Mode == plan.Append {
@@ -308,7 +314,7 @@ func (p *planner) slidingWindowWarning(rule *Rule) string {
 		for n := range plan.All(r.Query.Root) {
 			if w, ok := n.(*plan.TimeAssign); ok && w.Kind == plan.TimeWindow && w.Slide < w.Size {
 				return "the table " + r.Name + " has several open sliding windows, and only the newest, which has the " +
-					"fewest readings, decides this alert; use mode 'append' to judge whole windows"
+					"fewest readings, decides this alert; select window.start AS time, or use mode 'append', to judge whole windows"
 			}
 		}
 	}

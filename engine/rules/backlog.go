@@ -112,6 +112,28 @@ func (r *Runner) overtakes(agent string) bool {
 	return found
 }
 
+// awaitBacklogs tells a rule over a table which keys may get rows that are ahead of a backlog.
+func (r *Runner) awaitBacklogs(rule int, table Relation) {
+	s := r.sources(rule)
+	if len(r.overtaking) == 0 || s.fades || !r.host.Features().Has(feature.AlertReplays) {
+		return
+	}
+
+	holds := r.tableDelay(rule, table)
+	for _, b := range r.entry.Batches {
+		if !slices.Contains(s.streams, b.Stream) {
+			continue
+		}
+
+		r.set.Await(rule, b.Rows, func(i int) string {
+			if agent := b.Agent(i); r.overtakes(agent) {
+				return agent
+			}
+			return ""
+		}, r.host.Clock().Now, holds)
+	}
+}
+
 // explainDelay adds to an observation the reasons why its rows may be old: they have waited in a table, or for the
 // network.
 func (r *Runner) explainDelay(rule int, from Relation, how *alert.Observation) {
@@ -126,11 +148,12 @@ func (r *Runner) explainDelay(rule int, from Relation, how *alert.Observation) {
 		}
 	}
 
-	if len(r.returning) == 0 || r.sources(rule).fades {
+	replays := r.host.Features().Has(feature.AlertReplays)
+	if len(r.returning) == 0 || (r.sources(rule).fades && !replays) {
 		return
 	}
 
-	how.Holds = r.overDelay(from)
+	how.Holds = r.tableDelay(rule, from)
 	sender := how.Agent
 	// The rows of a table may come from any returning agent. Attribute them to the first that has not caught up.
 	if sender == nil {
@@ -143,6 +166,14 @@ func (r *Runner) explainDelay(rule int, from Relation, how *alert.Observation) {
 		}
 		return ""
 	}
+}
+
+// tableDelay returns for how long (µs) after the last reading of a backlog a relation can still emit rows for it.
+func (r *Runner) tableDelay(rule int, from Relation) int64 {
+	if s := r.sources(rule); s.followsRows && s.appendedWindows != nil {
+		return r.overDelay(from) + s.windows.delay + lastRevision
+	}
+	return r.overDelay(from)
 }
 
 // overDelay returns for how long (µs) a live reading waits in OVER operators on its way into a relation.
@@ -191,6 +222,22 @@ func (r *Runner) behind(rule int, agent string) bool {
 		}
 	}
 	return agent != "" && !r.caughtUp(rule, agent)
+}
+
+// precededBy reports whether an agent has readings from before an event time in a backlog, in this entry or a later one.
+func (r *Runner) precededBy(rule int, agent string, at int64) (found bool) {
+	for _, b := range r.entry.Batches {
+		if !b.Backlog || b.Rows.Schema.Time < 0 {
+			continue
+		}
+
+		// A backlog is in order, so the first row of each sender is its oldest.
+		older := func(row int) bool {
+			return row < b.Rows.Len && b.Agent(row) == agent && b.Rows.Cols[b.Rows.Schema.Time].I64[row] < at
+		}
+		found = found || older(0) || slices.ContainsFunc(b.Parts, func(p stream.Part) bool { return older(p.To) })
+	}
+	return found || r.owes(rule, agent, at)
 }
 
 // owes reports whether an agent has undelivered readings from before an event time, in any stream of a rule.

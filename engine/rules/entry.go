@@ -35,6 +35,7 @@ func (r *Runner) Run(ran func(kind ddl.Kind, id string, rows, transitions int)) 
 	r.findHolds()
 	r.findOvertaking()
 	r.holdWindows()
+	r.releaseVersions()
 
 	for i := range r.rules {
 		// The alerts of a suspended rule stay as they are.
@@ -80,6 +81,9 @@ func (r *Runner) feed(rule int, name string) error {
 	if from == nil {
 		return nil
 	}
+	if view := r.sources(rule).filter; view != nil {
+		return r.feedFiltered(rule, from, view)
+	}
 	if from.Declared().Kind == ddl.KindStreaming {
 		return r.feedTable(rule, from)
 	}
@@ -101,6 +105,7 @@ func (r *Runner) feed(rule int, name string) error {
 
 // feedTable runs a rule over the changes of a streaming table.
 func (r *Runner) feedTable(rule int, table Relation) error {
+	r.awaitBacklogs(rule, table)
 	complete, err := r.feedVersions(rule, table)
 	if err != nil {
 		return err
@@ -132,6 +137,7 @@ func (r *Runner) feedTable(rule int, table Relation) error {
 			continue
 		}
 		r.set.Supersede(rule, b.Rows, s.leftOut, s.noDataAfter)
+		r.set.SightLate(rule, b.Rows, s.leftOut)
 		if !b.Backlog {
 			r.emit(r.set.Sight(rule, b.Rows, b.Agent, s.leftOut))
 		}
@@ -159,10 +165,11 @@ func (c *Changes) changedRows() []int32 {
 // input is a batch of rows for a rule, with the circumstances of their arrival.
 type input struct {
 	stream.Batch
-	backlog bool
-	waited  bool                 // see Changes
-	agent   func(row int) string // returns the sender of a row; nil if the senders are not known
-	hidden  []bool               // see latest.View.Rows
+	backlog  bool
+	waited   bool                 // see Changes
+	agent    func(row int) string // returns the sender of a row; nil if the senders are not known
+	hidden   []bool               // see latest.View.Rows
+	filtered []bool               // marks the readings that the table leaves out; see filterView
 }
 
 // apply runs the query of a rule over rows of a relation. The result is valid until the next call.
@@ -188,24 +195,60 @@ func (r *Runner) observe(rule int, from Relation, in *input) error {
 		return fmt.Errorf("engine: %s: %w", *p.label, err)
 	}
 	for i := range res.Failed {
-		r.entry.Reject(from, *p.label, &res.Failed[i])
+		if x := &res.Failed[i]; x.Ordinal >= len(in.filtered) || !in.filtered[x.Ordinal] {
+			r.entry.Reject(from, *p.label, x)
+		}
 	}
 	p.Quota.Charge(tick, res)
 
 	rows := res.Rows
 	origins := res.From
+	var deleted []deletedRows
 	if res.Deleted != nil {
-		rows, origins = r.takeDeleted(rule, from.Declared(), res)
+		rows, origins, deleted = r.takeDeleted(rule, from.Declared(), in, res)
 	}
+
 	rows, origins = r.combine(p, rows, origins)
+	rows, origins = withoutFiltered(rows, origins, in.filtered)
+	if scan := p.reeval.scanOf(in.Rows); scan >= 0 && p.reeval.clocked && r.host.Features().Has(feature.AlertDefaults) {
+		rows = withBlanksUnknown(rows, origins, in.Rows, p.reeval.measured[scan])
+	}
 
 	how := r.observation(rule, from, in, origins)
-	if r.host.Features().Has(feature.NewestRow) {
+	switch {
+	case rows.Len == 0:
+	case r.followsRows():
+		r.describeRows(rule, from.Declared(), in, rows, origins, &how)
+	case r.host.Features().Has(feature.NewestRow):
 		how.Open = r.openPeriods(rule, rows)
 	}
+
+	// Another row of this input may take the place of a deleted one, but only if the rule tracks which rows hold an alert.
+	if !how.Tracking.Holders {
+		r.retract(rule, deleted)
+		deleted = nil
+	}
 	r.emit(r.set.Observe(rule, rows, how))
+	r.retract(rule, deleted)
 	r.observeUnmatched(rule, from, in, res)
 	return nil
+}
+
+// describeRows adds to an observation what the rule's table says about its rows: their identity and their time.
+func (r *Runner) describeRows(rule int, from *ddl.Relation, in *input, rows *column.Batch, origins []int32, how *alert.Observation) {
+	s := r.sources(rule)
+	tracking := r.tracking(rule, from)
+	if tracking.Holders || s.windowed {
+		how.Row = r.rowIDs(rule, from, &in.Batch, rows, origins)
+	}
+	if how.Row != nil {
+		how.Tracking = tracking
+	}
+
+	how.Date = r.windowDates(rule, rows)
+	how.KeepsTimes = !s.holdsRows
+	how.Lead = s.windows.lead
+	how.MaxAge += s.windows.lead + r.windowDelay(rule)
 }
 
 // observation describes to the alert set how the result rows of a rule arrived. origins has, for each result row, the
@@ -267,7 +310,7 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 	how.Needed = p.reeval.varies()
 	if how.Needed || features.Has(feature.NoData) {
 		how.Reading = func(dst []byte, i int) []byte {
-			if scan < 0 || (in.hidden != nil && in.hidden[origins[i]]) {
+			if scan < 0 || (in.hidden != nil && in.hidden[origins[i]]) || (in.filtered != nil && in.filtered[origins[i]]) {
 				return dst
 			}
 			return p.reeval.appendReading(dst, scan, in.Rows, int(origins[i]))
@@ -276,14 +319,11 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 	return how
 }
 
-// takeDeleted tells a rule which rows were deleted from its table, and returns the other rows with their origins.
-//
-// A row that the table's filter now leaves out is healthy, which ends its alert. For a row that is gone altogether,
-// nothing is known any more, because none of its devices sends. Without feature.NoData, both cases end the alert.
-func (r *Runner) takeDeleted(rule int, table *ddl.Relation, res *stream.Result) (rows *column.Batch, origins []int32) {
+// takeDeleted separates the result rows that were deleted from the rule's table from the others, which it returns with
+// their origins.
+func (r *Runner) takeDeleted(rule int, table *ddl.Relation, in *input, res *stream.Result) (*column.Batch, []int32, []deletedRows) {
+	var origins []int32
 	noData := r.host.Features().Has(feature.NoData)
-	now := r.host.Clock().Now
-
 	// remains marks the input rows that still have a result row, by their position in the input.
 	remains := map[int32]bool{}
 	if r.combinesRows(&r.rules[rule]) {
@@ -310,17 +350,11 @@ func (r *Runner) takeDeleted(rule int, table *ddl.Relation, res *stream.Result) 
 		}
 	}
 
-	switch {
-	case !r.identifies(rule, table):
-		// Several rows may share an alert, so the deletion of one does not end it.
-	case noData:
-		r.emit(r.set.Gone(rule, res.Rows.Pick(left), now, leftOutReason(table)))
-		r.emit(r.set.Deleted(rule, res.Rows.Pick(gone), now, r.sources(rule).expiredBefore(now)))
-	default:
-		why := "its row left " + table.Name + ": it expired, or the table leaves it out now"
-		r.emit(r.set.Gone(rule, res.Rows.Pick(gone), now, why))
+	if !r.followsRows() {
+		r.endDeleted(rule, table, res, left, gone)
+		return res.Rows.Pick(stay), origins, nil
 	}
-	return res.Rows.Pick(stay), origins
+	return res.Rows.Pick(stay), origins, r.releaseDeleted(rule, table, &in.Batch, res, left, gone)
 }
 
 func leftOutReason(table *ddl.Relation) string {
@@ -330,8 +364,6 @@ func leftOutReason(table *ddl.Relation) string {
 // identifies reports whether the by columns of a rule include the key of a table. Each alert then belongs to one row,
 // and ends when that row is deleted.
 func (r *Runner) identifies(rule int, table *ddl.Relation) bool {
-	by := r.set.By(rule)
-	return len(table.Key) > 0 && !slices.ContainsFunc(table.Key, func(key string) bool {
-		return !slices.ContainsFunc(by, func(c string) bool { return strings.EqualFold(c, key) })
-	})
+	key := r.rowKey(rule, table)
+	return len(key) > 0 && covers(r.set.By(rule), key)
 }

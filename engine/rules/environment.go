@@ -82,7 +82,7 @@ func (r *Runner) eventTime(rule int) int64 {
 	c := int64(math.MinInt64)
 	clock := r.host.Clock()
 	if clock.Now > 0 {
-		c = clock.Now - clock.MaxAge
+		c = clock.Now - clock.MaxAge - r.windowDelay(rule)
 	}
 
 	for _, name := range r.rules[rule].Sources {
@@ -95,6 +95,14 @@ func (r *Runner) eventTime(rule int) int64 {
 		c = min(c, r.heldSince(table))
 	}
 	return c
+}
+
+// windowDelay returns how long (µs) after their end the closed windows of a rule are due.
+func (r *Runner) windowDelay(rule int) int64 {
+	if s := r.sources(rule); s.followsRows && s.appendedWindows != nil {
+		return s.windows.delay
+	}
+	return 0
 }
 
 // watermark returns the watermark of a stream or table, or math.MinInt64 if it has no usable one.

@@ -18,7 +18,8 @@ func (r *Runner) NeedsHistory(p *Rule, next []Rule) bool {
 	}
 	if i := r.Find(*p.label); i >= 0 {
 		was := &r.rules[i]
-		return !slices.Equal(r.set.By(i), lists.Map(p.By, alert.LabelName)) || (p.IncludeOverdue && !was.IncludeOverdue)
+		gainsOverdue := (p.IncludeOverdue && !was.IncludeOverdue) || (was.IgnoreOverdue && !p.IgnoreOverdue)
+		return !slices.Equal(r.set.By(i), lists.Map(p.By, alert.LabelName)) || gainsOverdue
 	}
 
 	// A renamed rule keeps its keys.

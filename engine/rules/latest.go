@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"signalbox/engine/alert"
+	"signalbox/engine/ddl"
 	"signalbox/engine/rules/latest"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
@@ -34,6 +35,7 @@ func (r *Runner) Prepare() {
 
 	for name, recorder := range l.recorders { // unordered: one each
 		recorder.Reset()
+		recorder.Withholds = r.host.Features().Has(feature.AlertReplays)
 		recorder.WholeMessages = r.host.Features().Has(feature.WholeRows)
 		catalog.Running(name).Pipeline().SetTap(stream.Tap{Node: recorder.Node, Use: recorder.Record})
 	}
@@ -42,6 +44,15 @@ func (r *Runner) Prepare() {
 		rule := slices.IndexFunc(l.views, func(v *latest.View) bool { return v != nil && v.Table == table })
 		return rule >= 0 && (r.behind(rule, agent) || r.owes(rule, agent, since))
 	})
+}
+
+// releaseVersions completes the versions that have waited for a backlog. It must run after the tables of an entry.
+func (r *Runner) releaseVersions() {
+	for _, recorder := range r.latest.recorders { // unordered: one each
+		if recorder.Withholds {
+			recorder.Release()
+		}
+	}
 }
 
 // findLatest removes all taps, and builds the views and recorders for a catalog.
@@ -65,7 +76,9 @@ func (r *Runner) findLatest(catalog Catalog) {
 		}
 		if l.recorders[v.Table] == nil {
 			l.recorders[v.Table] = &latest.Recorder{Table: v.Table, Node: v.Node, Lanes: &l.lanes, Backlog: r.isBacklog,
-				Behind: func(agent string) bool { return r.behind(i, agent) }}
+				Behind:    func(agent string) bool { return r.behind(i, agent) },
+				Overtakes: func(agent string, at int64) bool { return r.precededBy(i, agent, at) },
+				Owes:      func(agent string, before int64) bool { return r.owes(i, agent, before) }}
 		}
 		l.recorders[v.Table].Need(v.Columns)
 	}
@@ -80,7 +93,18 @@ func (r *Runner) latestView(rule int) *latest.View {
 		return nil
 	}
 
-	v := latest.Find(declared, p.reeval.scans[0], p.reeval.read[0])
+	// A rule that tracks the rows of its table recognizes their versions by the key.
+	scan := *p.reeval.scans[0]
+	if table := declared.Find(scan.Table); table != nil && r.followsRows() && r.tracking(rule, table).Holders {
+		scan.Columns = slices.Clone(scan.Columns)
+		for _, name := range r.rowKey(rule, table) {
+			if c := ddl.Ordinal(table.Schema, name); !slices.Contains(scan.Columns, c) {
+				scan.Columns = append(scan.Columns, c)
+			}
+		}
+	}
+
+	v := latest.Find(declared, &scan, p.reeval.read[0])
 	if v == nil || !v.Filters {
 		return v
 	}
@@ -125,6 +149,10 @@ func (r *Runner) feedVersions(rule int, table Relation) (complete bool, err erro
 	disordered := r.set.Disordered()
 	for i := range versions {
 		v := recorder.Messages(versions[i], channels, r.host.Features(), judge)
+		if v = recorder.Judgeable(v, view.Judged); v.Rows.Len == 0 {
+			continue
+		}
+
 		in := input{backlog: v.Backlog}
 		in.Rows, in.hidden = view.Rows(v)
 		if v.Agent(0) != "" {

@@ -27,10 +27,12 @@ type reevaluator struct {
 	static []string
 	join   joinShape
 
-	// scans are the rule's streaming inputs. The next two fields have an element for each of them.
+	// scans are the rule's streaming inputs. The next three fields have an element for each of them.
 	scans []*plan.Scan
 	// read lists the columns that the conditions read.
 	read [][]int
+	// measured is the result of measuredColumns.
+	measured [][]int
 	// layoutHashes hash the table name and the scanned columns. A kept reading begins with this hash, so that a reading
 	// with another layout is never decoded.
 	layoutHashes []uint32
@@ -69,6 +71,7 @@ func newReevaluator(rule *ddl.Rule) *reevaluator {
 		x.scans = append(x.scans, s)
 		x.layoutHashes = append(x.layoutHashes, uint32(xxh3.Hash(layout)))
 		x.read = append(x.read, columnsRead(s, names))
+		x.measured = append(x.measured, measuredColumns(rule, s))
 	}
 
 	slices.Sort(x.static)

@@ -171,7 +171,7 @@ func (r *Runner) Retire(stream string, key map[string]string, why string, wider 
 // fields.
 func (r *Runner) TableFields(f *codec.Fields) {
 	if r.host.Features().Has(feature.AlertEpisodes) {
-		r.latest.lanes.Fields(f)
+		r.latest.lanes.Fields(f, r.host.Features())
 	}
 	if r.host.Features().Has(feature.WholeRows) {
 		r.heldFields(f)

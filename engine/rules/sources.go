@@ -30,8 +30,13 @@ type sources struct {
 
 	// appendedWindows names the tables of append-mode windows that the rule reads directly.
 	appendedWindows []string
-	// period is the result of periodOf. It is nil unless the rule gets rows of periods that are still open.
-	period func(t int64) int64
+	windows         windowTimes // zero unless windowed
+	holdsRows       bool        // whether rows routinely reach the rule long after the time as of which they count
+	rowKey          []string    // the columns that identify a row of the table that the rule reads; see findRowKey
+	hasCondition    bool        // see findFilterView
+	filter          *filterView // nil unless the rule reads a table that only filters a stream
+
+	followsRows bool // the value of Runner.followsRows for which the fields were computed
 
 	// fades says that an alert ends when no more rows arrive for it. There are two cases. Either each alert is about
 	// one time, because a by column is a timestamp or a date. Or the table filters out the rows that would end the
@@ -42,14 +47,14 @@ type sources struct {
 // sources returns the sources of a rule, and computes them again after a change of the catalog.
 func (r *Runner) sources(rule int) *sources {
 	p := &r.rules[rule]
-	if catalog := r.host.Catalog(); p.sources.catalog != catalog {
-		p.sources = findSources(catalog, p.Rule, r.set.By(rule))
+	if catalog := r.host.Catalog(); p.sources.catalog != catalog || p.sources.followsRows != r.followsRows() {
+		p.sources = r.findSources(catalog, p, r.set.By(rule))
 	}
 	return &p.sources
 }
 
-func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
-	s := sources{catalog: catalog, streams: catalog.Streams(rule.Sources), noDataAfter: defaultNoDataAfter}
+func (r *Runner) findSources(catalog Catalog, rule *Rule, by []string) sources {
+	s := sources{catalog: catalog, streams: catalog.Streams(rule.Sources), noDataAfter: defaultNoDataAfter, followsRows: r.followsRows()}
 	classOf := func(name string) ddl.Class { return catalog.Declared().Classify(catalog.Declared().Find(name)) }
 
 	s.windowed = slices.ContainsFunc(rule.Reads, func(name string) bool { return classOf(name).Windowed })
@@ -58,8 +63,28 @@ func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
 			s.appendedWindows = append(s.appendedWindows, catalog.Declared().Find(name).Name)
 		}
 	}
-	if s.windowed && s.appendedWindows == nil {
-		s.period = periodOf(catalog.Declared(), rule)
+	if s.windowed {
+		s.windows = findWindowTimes(catalog.Declared(), rule.Rule)
+	}
+	if s.followsRows && s.appendedWindows != nil && s.windows.period != nil {
+		s.windows.findLead(r.host.Clock().MaxAge)
+	}
+
+	s.holdsRows = s.windowed && (s.windows.period == nil || s.windows.sessions)
+	for _, name := range rule.Sources {
+		waitsInOver := r.overDelay(catalog.Running(name)) > r.host.Clock().MaxAge/2
+		s.holdsRows = s.holdsRows || waitsInOver || classOf(name).Ahead > 0
+	}
+
+	if len(rule.reeval.scans) == 1 {
+		s.rowKey = findRowKey(catalog.Declared(), rule.reeval.scans[0])
+	}
+
+	if x := rule.reeval; s.followsRows && len(x.scans) == 1 && catalog.Declared().Find(x.scans[0].Table) != nil {
+		s.filter, s.hasCondition = findFilterView(catalog.Declared(), x.scans[0], x.read[0])
+	}
+	if rule.AbsentFor > 0 {
+		s.filter = nil // A reading that the table leaves out must count as silence.
 	}
 
 	for _, r := range catalog.Declared().Dependencies(rule.Sources) {
@@ -75,19 +100,19 @@ func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
 
 	for _, name := range rule.Sources {
 		if table := catalog.Declared().Find(name); table != nil && table.Kind == ddl.KindStreaming {
-			s.readsTable(table.Query.Root, classOf(name), by)
+			s.readsTable(table, classOf(name), by)
 			break
 		}
 	}
 	return s
 }
 
-// readsTable adjusts the timeouts for a rule that reads a streaming table with the given plan. Rows of windows arrive
+// readsTable adjusts the timeouts for a rule that reads a streaming table. Rows of windows arrive
 // one Spacing apart, so the timeouts grow by two of those.
-func (s *sources) readsTable(root plan.Node, class ddl.Class, by []string) {
+func (s *sources) readsTable(table *ddl.Relation, class ddl.Class, by []string) {
 	apart := 2 * class.Spacing
 	s.noDataAfter += apart
-	if !plan.Has[*plan.Filter](root) {
+	if !plan.Has[*plan.Filter](table.Query.Root) || (s.followsRows && !s.hidesHealthyRows(table)) {
 		return
 	}
 	s.leftOut = filteredNoDataAfter + apart

@@ -97,7 +97,8 @@ func (r *Runner) observeUnmatched(rule int, from Relation, in *input, res *strea
 		if in.Sel != nil {
 			row = in.Sel[row]
 		}
-		if deleted := in.Deleted != nil && in.Deleted[row]; !matched[row] && !deleted {
+		leftOut := (in.Deleted != nil && in.Deleted[row]) || (in.filtered != nil && in.filtered[row])
+		if !matched[row] && !leftOut {
 			unmatched = append(unmatched, row)
 		}
 	}

@@ -253,7 +253,7 @@ var infoByCode = map[Code]Info{
 		Remedy:  "Upgrade the agent, or enroll it again."},
 	AlertsLate: {Class: Advice,
 		Meaning: "Readings came too late to raise an alert.",
-		Remedy:  "Look at `alerts_history`. To be notified of such episodes, set `notify_late` in the rule."},
+		Remedy:  "Look at `alerts_history`. Receivers get a summary of such episodes, unless the rule has `notify_late: false`."},
 	ArchiveBehind: {Class: Advice,
 		Meaning: "The archive cannot be written yet. The alert `SinkBehind` reports a lasting failure.",
 		Remedy:  "Remove the cause in the message. The archive then catches up from history."},

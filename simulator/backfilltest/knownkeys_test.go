@@ -67,8 +67,8 @@ func TestANewSilenceRuleExpectsTheDevicesInHistory(t *testing.T) {
 
 			rule := "by: [bus], from: " + from
 			for _, dryRun := range []bool{true, false} {
-				step := f.applySilence(rule, dryRun)
-				namesSold := strings.Contains(step.Warning, ": sold; to alert for them now, add include_overdue")
+				step := f.applySilence(rule+", include_overdue: false", dryRun)
+				namesSold := strings.Contains(step.Warning, ": sold; to alert for them now, set include_overdue")
 				if !namesSold || !strings.Contains(step.Reason, "expects b0, b1, b2, dead, parked, known") {
 					t.Errorf("the plan says %q, and warns %q", step.Reason, step.Warning)
 				}
@@ -76,8 +76,8 @@ func TestANewSilenceRuleExpectsTheDevicesInHistory(t *testing.T) {
 			f.drive(55).misses()
 			f.drive(35).misses("dead")
 
-			if w := f.applySilence(rule+", include_overdue: true", false).Warning; !strings.HasSuffix(w, "now: dead, sold") {
-				t.Errorf("with include_overdue it warns %q", w)
+			if w := f.applySilence(rule, false).Warning; !strings.HasSuffix(w, "now: dead, sold") {
+				t.Errorf("by default it warns %q", w)
 			}
 			f.drive(25).misses("dead", "sold")
 		})

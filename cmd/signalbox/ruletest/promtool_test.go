@@ -16,7 +16,10 @@ import (
 )
 
 // timing is what a rule of Prometheus and one of ours have in common.
-type timing struct{ hold, keep int } // minutes
+type timing struct {
+	hold, keep int    // minutes
+	more       string // further keys of our rule
+}
 
 func (r timing) yaml() string {
 	out := ""
@@ -36,7 +39,7 @@ func both(t *testing.T, rules []timing, series []string, minutes int) string {
 	sql, ours, theirs := "", "groups: [{name: g, rules: [\n", "groups: [{name: g, rules: [\n"
 	for i, r := range rules {
 		sql += fmt.Sprintf("CREATE STREAM m%d (time TIMESTAMP, id STRING, v DOUBLE);\n", i)
-		ours += fmt.Sprintf("{alert: A%d, from: m%d, expr: v > 50, by: [id]%s},\n", i, i, r.yaml())
+		ours += fmt.Sprintf("{alert: A%d, from: m%d, expr: v > 50, by: [id]%s%s},\n", i, i, r.yaml(), r.more)
 		theirs += fmt.Sprintf("{alert: A%d, expr: 'm%d > 50'%s},\n", i, i, r.yaml())
 	}
 	dir := t.TempDir()
@@ -98,7 +101,11 @@ func TestPrometheusSaysTheSame(t *testing.T) {
 	var rules []timing
 	for _, hold := range []int{0, 1, 2, 5} {
 		for _, keep := range []int{0, 1, 2, 5} {
-			rules = append(rules, timing{hold, keep})
+			rule := timing{hold: hold, keep: keep}
+			if keep > 0 {
+				rule.more = ", resolve: v <= 50"
+			}
+			rules = append(rules, rule)
 		}
 	}
 	const minutes = 40
@@ -132,8 +139,9 @@ func TestWhereWeDiffer(t *testing.T) {
 		rule   timing
 		values string
 	}{
-		"a device that says nothing for five minutes is not well again":     {timing{0, 0}, "60 _x10"},
-		"keep_firing_for also ends what is not heard again, such as events": {timing{0, 2}, "60 _ _ _ _"},
+		"a device that says nothing for five minutes is not well again":     {timing{}, "60 _x10"},
+		"keep_firing_for also ends what is not heard again, such as events": {timing{keep: 2}, "60 _ _ _ _"},
+		"without resolve, it counts from the last true reading":             {timing{keep: 2}, "60 40 40 40 40"},
 	} {
 		if both(t, []timing{c.rule}, []string{c.values}, 9) == "" {
 			t.Errorf("%s: Prometheus says the same", what)

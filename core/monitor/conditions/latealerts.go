@@ -13,8 +13,8 @@ import (
 	"signalbox/internal/condition"
 )
 
-// This file reports the alerts that would have fired if their readings had arrived in time. They notify nobody, but
-// they still matter: a fridge that was warm while it was offline has spoiled its goods.
+// This file reports the alerts that would have fired if their readings had arrived in time. They may have notified
+// nobody, but they still matter: a fridge that was warm while it was offline has spoiled its goods.
 
 const (
 	reportLateFor      = 24 * time.Hour // how long an alert is reported after it was found
@@ -45,8 +45,8 @@ func (l *lateAlerts) observe(now int64, changes []alert.Transition) {
 		t := &changes[i]
 		open := func(a lateAlert) bool { return a.to == 0 && a.id == t.ID }
 		switch {
-		case !t.Historical, t.Group == ddl.SystemSet, t.Incident != nil && t.Incident.Late:
-			// Ignore live alerts, built-in alerts, and late alerts that notify anyway.
+		case !t.Historical, t.Group == ddl.SystemSet:
+			// Ignore live alerts and built-in alerts.
 		case t.To == alert.Firing:
 			l.list = append(l.list[max(0, len(l.list)+1-maxLateAlerts):], lateAlert{id: t.ID, labels: slices.Clone(t.Labels),
 				about: alert.About(t.Rule, t.Labels, t.Annotations), found: now, from: t.Episode})
@@ -78,7 +78,7 @@ func (l *lateAlerts) notice(now time.Time) string {
 
 	at := func(us int64) string { return time.UnixMicro(us).In(now.Location()).Format("2 Jan 15:04 MST") }
 	var b strings.Builder
-	b.WriteString("Readings came too late to alert anybody. Look at what happened then:")
+	b.WriteString("Readings came too late for a live alert. Look at what happened then:")
 
 	more := max(0, len(l.list)-maxLateAlertsShown)
 	for _, a := range slices.Backward(l.list[more:]) {

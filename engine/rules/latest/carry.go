@@ -7,6 +7,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/stream"
+	"signalbox/internal/feature"
 )
 
 // A column with a FILTER, such as max_by(value, time) FILTER (WHERE channel = 'temp'), keeps its value through readings
@@ -32,20 +33,26 @@ type laneValues struct {
 	table, agent  string
 	since         int64  // when the agent returned, µs
 	live, backlog string // the encoded values of the columns with a FILTER
+
+	// These are used with Recorder.Withholds.
+	overtaken bool   // a live reading has overtaken the backlog
+	fresh     uint64 // the columns that such readings have set; see Recorder.sets
+	withheld  []withheldVersion
 }
 
-// Expire begins an entry. It drops the keys of the agents that have caught up. It drops all keys if catalog, the
+// Expire begins an entry. It drops the keys of the agents that have caught up, unless they withhold a version.
+// It drops all keys if catalog, the
 // version of the declarations, has changed through an edit or a forget.
 func (l *Lanes) Expire(catalog uint64, now int64, behind func(table, agent string, since int64) bool) {
 	maps.DeleteFunc(l.byKey, func(_ string, x laneValues) bool {
-		return l.version != catalog || !behind(x.table, x.agent, x.since)
+		return l.version != catalog || (len(x.withheld) == 0 && !behind(x.table, x.agent, x.since))
 	})
 	l.version = catalog
 	l.now = now
 }
 
 // Fields saves or loads the state.
-func (l *Lanes) Fields(f *codec.Fields) {
+func (l *Lanes) Fields(f *codec.Fields, features feature.Set) {
 	var keys []string
 	for key := range l.byKey { // unordered: sorted below
 		keys = append(keys, key)
@@ -56,6 +63,9 @@ func (l *Lanes) Fields(f *codec.Fields) {
 	codec.List(f, &keys, func(key *string) {
 		x := l.byKey[*key]
 		f.Pass(key, &x.table, &x.agent, &x.since, &x.live, &x.backlog)
+		if features.Has(feature.AlertReplays) {
+			x.withheldFields(f)
+		}
 		if f.R != nil {
 			l.put(*key, x)
 		}
@@ -86,7 +96,8 @@ func (r *Recorder) mustCarry(in *stream.Tapped, v *Versions) bool {
 
 // carry computes the columns that have a FILTER for the selected rows of in, and stores them in v.Rows. before has, for
 // each position in rows, the position of the previous row with the same key, or -1; see linker.link.
-func (r *Recorder) carry(in *stream.Tapped, rows, before []int32, v *Versions) {
+// It returns the key in Lanes of each version, or nil if no version is stale.
+func (r *Recorder) carry(in *stream.Tapped, rows, before []int32, v *Versions) (lanes []string) {
 	out := r.newColumns(len(rows))
 	var keys []string // for each row, its key in Lanes if it has one; nil until some row does
 	// behind caches r.Behind(agent), because consecutive rows usually have the same sender.
@@ -115,6 +126,15 @@ func (r *Recorder) carry(in *stream.Tapped, rows, before []int32, v *Versions) {
 			keys[i] = key
 		}
 
+		if key != "" && r.Withholds && !v.Backlog {
+			if lanes == nil {
+				lanes = make([]string, len(rows))
+				v.stale = make([]uint64, len(rows))
+			}
+			lanes[i] = key
+			v.stale[i] = r.noteLive(key, r.times(in).I64[row], r.sets(in, row))
+		}
+
 		// A value comes from the row itself, or else from the key's previous row, from its lane, or from the table.
 		for j, call := range r.filtered {
 			switch {
@@ -135,6 +155,11 @@ func (r *Recorder) carry(in *stream.Tapped, rows, before []int32, v *Versions) {
 		if key != "" {
 			x := r.Lanes.byKey[key]
 			*x.of(v) = encode(out, row)
+			if r.Withholds && !x.overtaken {
+				// So far the readings are in order, whichever lane they came in.
+				x.live = encode(out, row)
+				x.backlog = x.live
+			}
 			r.Lanes.put(key, x)
 		}
 	}
@@ -142,6 +167,20 @@ func (r *Recorder) carry(in *stream.Tapped, rows, before []int32, v *Versions) {
 	for j, call := range r.filtered {
 		v.Rows.Cols[len(in.Keys)+call] = out[j]
 	}
+	return lanes
+}
+
+// noteLive records that a live reading at the given time has set some columns, and returns the stale ones.
+func (r *Recorder) noteLive(key string, at int64, sets uint64) (stale uint64) {
+	x := r.Lanes.byKey[key]
+	if !x.overtaken && !r.Overtakes(x.agent, at) {
+		return 0
+	}
+
+	x.overtaken = true
+	x.fresh |= sets
+	r.Lanes.put(key, x)
+	return r.allSets() &^ x.fresh
 }
 
 // findLane returns a row's key in Lanes and the values of its lane. It returns "" and nil if the row uses the table's
@@ -178,7 +217,7 @@ func (x *laneValues) of(v *Versions) *string {
 
 // lane returns a key's values in the lane of v, or nil if there is no room for another key. Both lanes start with the
 // table's row from before the outage.
-func (r *Recorder) lane(in *stream.Tapped, row int32, key string, v *Versions, agent string) (values []column.Datum) {
+func (r *Recorder) lane(in *stream.Tapped, row int32, key string, v *Versions, agent string) []column.Datum {
 	x, known := r.Lanes.byKey[key]
 	if !known {
 		if len(r.Lanes.byKey) >= maxLaneKeys {
@@ -188,11 +227,15 @@ func (r *Recorder) lane(in *stream.Tapped, row int32, key string, v *Versions, a
 		for j, call := range r.filtered {
 			in.Current(row, call, current[j])
 		}
-		x = laneValues{r.Table, agent, r.Lanes.now, encode(current, 0), encode(current, 0)}
+		x = laneValues{table: r.Table, agent: agent, since: r.Lanes.now, live: encode(current, 0), backlog: encode(current, 0)}
 		r.Lanes.put(key, x)
 	}
 
-	reader := codec.NewReader([]byte(*x.of(v)), "latest values")
+	return r.decodeLane(*x.of(v))
+}
+
+func (r *Recorder) decodeLane(encoded string) (values []column.Datum) {
+	reader := codec.NewReader([]byte(encoded), "latest values")
 	for _, call := range r.filtered {
 		values = append(values, reader.Value(r.aggregate.Calls[call].Func.Result()))
 	}

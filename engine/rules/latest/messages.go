@@ -196,12 +196,16 @@ func (r *Recorder) differs(v *Versions, bits uint64, i, j int) bool {
 	return false
 }
 
-// drop removes the marked rows, and keeps v.from in step. It leaves previous and sets stale.
+// drop removes the marked rows, and keeps v.from and v.stale in step. It leaves previous and sets outdated.
 func (v *Versions) drop(dropped []bool) {
 	var keep, from []int32
+	var stale []uint64
 	for i := range int32(len(dropped)) {
 		if dropped[i] {
 			continue
+		}
+		if v.stale != nil {
+			stale = append(stale, v.stale[i])
 		}
 		keep, from = append(keep, i), append(from, i)
 		if v.from != nil {
@@ -211,4 +215,5 @@ func (v *Versions) drop(dropped []bool) {
 
 	v.Rows = v.Rows.Pick(keep)
 	v.from = from
+	v.stale = stale
 }

@@ -23,6 +23,11 @@ type Versions struct {
 	previous []int32
 	// sets has Recorder.sets for each row. It is nil if previous is.
 	sets []uint64
+
+	// stale has the stale columns of each row, and is nil if no row has any; see withheld.go.
+	stale []uint64
+	// released says that the rows were withheld, and their stale columns have been replaced.
+	released bool
 }
 
 // Agent returns the sender of the reading behind a row, or "" if that is not known.
@@ -43,6 +48,12 @@ type Recorder struct {
 	// Behind reports whether an agent is still delivering a backlog.
 	Behind func(agent string) bool
 
+	// Owes reports whether an agent has undelivered readings from before an event time.
+	Owes func(agent string, before int64) bool
+	// Overtakes is like Owes, but also counts a backlog that arrives in the current entry.
+	Overtakes func(agent string, at int64) bool
+	// Withholds keeps stale versions from the rules until the backlog has completed them.
+	Withholds bool
 	// WholeMessages links the rows of each message, so that Messages can give one version per message instead of per
 	// row.
 	WholeMessages bool
@@ -116,8 +127,9 @@ func (r *Recorder) Record(in stream.Tapped) {
 	schema := r.Node.Schema()
 	v.Rows = &column.Batch{Schema: schema, Cols: make([]*column.Column, len(schema.Fields)), Len: len(rows)}
 	before := r.links.link(in.Groups, rows)
+	var lanes []string
 	if r.mustCarry(&in, &v) {
-		r.carry(&in, rows, before, &v)
+		lanes = r.carry(&in, rows, before, &v)
 	}
 
 	for _, c := range r.columns {
@@ -135,6 +147,9 @@ func (r *Recorder) Record(in stream.Tapped) {
 		}
 	}
 
+	if lanes != nil {
+		r.withhold(&v, lanes, func(i int) int64 { return r.times(&in).I64[rows[i]] })
+	}
 	if r.WholeMessages {
 		r.linkMessages(&in, rows, before, &v)
 	}

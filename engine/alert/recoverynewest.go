@@ -1,9 +1,7 @@
 package alert
 
 import (
-	"slices"
-
-	"signalbox/engine/column/codec"
+	"signalbox/engine/column"
 	"signalbox/internal/feature"
 )
 
@@ -12,14 +10,6 @@ import (
 //
 // Late rows that no outage explains are called an upload, such as a data logger's. No agent can say when an upload is
 // complete, so its verdict waits until the rows stop getting younger.
-
-const (
-	uploadPause = 10 * 1_000_000 // an upload ends after this many µs without progress
-	uploadGain  = 5 * 1_000_000  // a row is progress if it is this many µs younger than the rows before it
-)
-
-// AgeAnnotation holds the age of the reading behind an alert when it was evaluated, if that was over a minute.
-const AgeAnnotation = "reading_age"
 
 // observeLate passes a late reading to the key's past. If the key has no newer reading, it may also become the verdict.
 func (o *observer) observeLate(a instance, x *reading, in arrival) {
@@ -94,33 +84,30 @@ func (s *Set) AdoptLastReadings() {
 	}
 }
 
-// Watch records that an agent is connected. Only the first call for an agent has an effect.
-func (s *Set) Watch(agent string, now int64) {
-	if _, known := s.watched[agent]; !known && s.features.Has(feature.NewestRow) {
-		s.watched[agent] = now
+// Supersede is the counterpart of Sight for verdicts, the late readings that the live alert has yet to evaluate. The
+// last row that passed a table's filter may not be the newest reading of its key. Supersede drops a true verdict if its
+// upload continues, or if the device has a reading that is at least leftOut later. The verdict of a backlog is exempt
+// until the duration recent has passed.
+func (s *Set) Supersede(rule int, readings *column.Batch, leftOut, recent int64) {
+	r := s.rules[rule]
+	filtered := leftOut > 0 && !r.timing.IsEvent() && readings.Schema.Time >= 0
+	if !filtered || len(r.awaiting) == 0 || !r.features().Has(feature.NewestRow) {
+		return
 	}
-}
 
-// watchedFields encodes or decodes Set.watched, sorted by agent.
-func watchedFields(f *codec.Fields, watched map[string]int64) {
-	var agents []string
-	for agent := range watched { // unordered: sorted below
-		agents = append(agents, agent)
-	}
-	slices.Sort(agents)
-	codec.List(f, &agents, func(agent *string) {
-		since := watched[*agent]
-		f.Pass(agent, &since)
-		if f.R != nil {
-			watched[*agent] = since
+	v, named := r.deviceColumns(readings)
+	for i := 0; named && i < readings.Len; i++ {
+		k := r.lookup(&v, i)
+		if k < 0 || r.keys[k].outage == nil || r.keys[k].outage.verdict == nil || v.time.IsNull(i) {
+			continue
 		}
-	})
-}
 
-// withAge adds the AgeAnnotation to the annotations of an alert that needs it.
-func withAge(annotations []Label, m *machine, tx *texts) []Label {
-	if tx.age == 0 || !m.Active() {
-		return annotations
+		x := r.keys[k].outage.verdict
+		exempt := x.cond != yes || (!x.upload && later(x.at, recent) >= s.Oldest)
+		t := v.time.I64[i]
+		continues := x.upload && t > x.at+sameMoment && t < s.Oldest
+		if !exempt && (continues || t >= later(x.at, leftOut)) {
+			r.update(k, func(a instance) { a.recovery.dropVerdict() })
+		}
 	}
-	return overlay(annotations, []Label{{AgeAnnotation, formatDuration(tx.age / 1e6 * 1e6)}})
 }

@@ -1,0 +1,232 @@
+package fsm_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"signalbox/core/fsm"
+	"signalbox/engine"
+	"signalbox/engine/alert"
+	"signalbox/internal/feature"
+)
+
+const latestCounts = "CREATE STREAMING TABLE latest AS SELECT bus, max(time) AS time, max_by(n, time) AS n FROM STREAM door GROUP BY bus;"
+
+// sourceNetwork has three buses and the rule High with the given keys.
+func sourceNetwork(t *testing.T, level int, tables, keys string) *network {
+	w := newNetwork(t, level, 3, tables)
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: High, " + keys + "}]}]"))
+	return w
+}
+
+// expectActive checks the labels and states of the active alerts, such as "b0 firing".
+func (w *network) expectActive(when string, want ...string) {
+	w.t.Helper()
+	var got []string
+	for _, a := range w.engine.ActiveAlerts() {
+		var words []string
+		for _, l := range a.Labels {
+			words = append(words, l.Value)
+		}
+		got = append(got, strings.Join(append(words, string(a.State)), " "))
+	}
+
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		w.t.Errorf("%s: %q, want %q", when, got, want)
+	}
+}
+
+func TestAnAlertEndsWithItsLastRow(t *testing.T) {
+	const bunched = `CREATE STREAMING TABLE bunched AS SELECT a.bus, b.bus AS ahead, b.n - a.n AS gap
+FROM STREAM latest a JOIN latest b ON b.n > a.n WHERE b.n - a.n < 100;`
+	w := sourceNetwork(t, engine.Level, latestCounts+bunched, "from: bunched, expr: gap < 100, by: [bus]")
+	for i, metres := range []int64{0, 40, 80} {
+		w.read(w.links[i], metres)
+	}
+	w.pass(2)
+	w.expectActive("all three are close", "b0 firing", "b1 firing")
+
+	w.read(w.links[2], 900)
+	w.pass(2)
+	w.expectActive("one has left", "b0 firing")
+
+	w.read(w.links[1], 500)
+	w.pass(5)
+	w.expectActive("both have left")
+	if w.fired != 2 {
+		t.Errorf("the alerts fired %d times: %v", w.fired, w.alerts)
+	}
+}
+
+func TestAnAlertEndsWhenItsRowMovesToAnotherKey(t *testing.T) {
+	const banded = "CREATE STREAMING TABLE t AS SELECT bus, max(time) AS time, max_by(n DIV 100, time) AS zone, " +
+		"max_by(n % 100, time) AS n FROM STREAM door GROUP BY bus;"
+	for _, tunnel := range []bool{false, true} {
+		w := sourceNetwork(t, engine.Level, banded, "from: t, expr: n >= 60, value: n, by: [bus, zone]")
+		l := w.links[0]
+		l.capacity = 0
+		for at, n := range []int64{170, 210, 380, 110} {
+			l.down = tunnel && (at == 1 || at == 2)
+			w.read(l, n)
+			w.pass(29)
+		}
+
+		l.capacity = 1
+		w.pass(5)
+		w.expectActive(fmt.Sprint("with a tunnel: ", tunnel))
+		if got := fmt.Sprint(w.episodes()); got != "[{0 30 70 70} {60 90 80 80}]" {
+			t.Errorf("with a tunnel: %v: %s", tunnel, got)
+		}
+	}
+}
+
+func TestRowsThatShareAnAlertHoldItTogether(t *testing.T) {
+	w := sourceNetwork(t, engine.Level, latestCounts, "from: latest, expr: n >= 60, by: []")
+	w.read(w.links[0], 70)
+	w.read(w.links[1], 10)
+	w.expectActive("another bus is empty", "firing")
+	w.read(w.links[0], 10)
+	w.expectActive("both are")
+}
+
+func TestOnlyAFilterOnTheRulesColumnsClearsAnAlert(t *testing.T) {
+	const readings = "SELECT time, bus, n FROM STREAM door"
+	for query, want := range map[string][]string{
+		readings + " WHERE n >= 60":                                   nil,
+		readings + " WHERE n > 40":                                    nil,
+		readings + " WHERE unix_seconds(time) % 1000 = 0 AND n >= 60": {"b0 firing"},
+		readings + " WATERMARK time DELAY OF INTERVAL 1 SECOND QUALIFY lag(time) OVER (PARTITION BY bus ORDER BY time) IS NULL": {"b0 firing"},
+	} {
+		w := sourceNetwork(t, engine.Level, "CREATE STREAMING TABLE t AS "+query, "from: t, expr: n >= 60, by: [bus]")
+		w.read(w.links[0], 70)
+		w.pass(5)
+		w.expectActive(query, "b0 firing")
+
+		w.read(w.links[0], 10)
+		if want != nil {
+			w.pass(310) // longer than the timeout of a filter that hides healthy rows
+			w.read(w.links[0], 10)
+			w.pass(5)
+		}
+		w.expectActive(query, want...)
+	}
+}
+
+func TestARuleJudgesOnlyFullSlidingWindows(t *testing.T) {
+	w := sourceNetwork(t, engine.Level, "CREATE STREAMING TABLE t OPTIONS (mode 'update') AS SELECT window.end AS time, bus, avg(n) AS n"+
+		doorReadings+"GROUP BY window(time, '30 seconds', '5 seconds'), bus;", "from: t, expr: n > 50")
+	for at := range 60 {
+		spike := int64(10)
+		if at > 30 && (w.clock/second)%10 == 0 {
+			spike = 100
+		}
+		w.links[1].live = append(w.links[1].live, sample{"door", "b1", w.clock, 100})
+		w.read(w.links[0], spike)
+	}
+	w.expectAlerts("one bus has spikes, and one is overloaded", "High firing")
+}
+
+func TestALiveValueIsNotCombinedWithOneFromBeforeTheOutage(t *testing.T) {
+	const channels = `CREATE STREAMING TABLE t AS SELECT bus, max(time) AS time, max_by(n, time) FILTER (WHERE n < 100) AS v,
+max_by(n - 100, time) FILTER (WHERE n >= 100) AS w FROM STREAM door GROUP BY bus;`
+	for inTunnel, want := range map[int64][]string{2: nil, 8: {"High firing"}} {
+		w := sourceNetwork(t, engine.Level, channels, "from: t, expr: v > w")
+		l := w.links[0]
+		w.read(l, 109)
+		w.read(l, 7)
+		l.down = true
+		w.read(l, inTunnel)
+		w.pass(70)
+
+		l.down, l.capacity = false, 0
+		w.read(l, 102)
+		w.pass(3)
+		l.capacity = 1
+		w.pass(3)
+		w.expectAlerts(fmt.Sprint("v became ", inTunnel), want...)
+	}
+}
+
+func TestARuleWithoutByIsJudgedPerDevice(t *testing.T) {
+	for keys, want := range map[string][]string{
+		"from: door":   {"b0 firing"},
+		"from: latest": {"b0 firing"},
+		"from: door d JOIN (SELECT 'b0' AS bus) l ON l.bus = d.bus": {"b0 firing"},
+		"from: door, by: []":         nil,
+		"from: door, absent_for: 1h": nil,
+	} {
+		w := sourceNetwork(t, engine.Level, latestCounts, keys+", expr: n >= 60")
+		w.read(w.links[0], 70)
+		w.read(w.links[1], 10)
+		w.expectActive(keys, want...)
+	}
+}
+
+func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
+	w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", "from: door, expr: n >= 60")
+	w.read(w.links[0], 70)
+	shared := w.engine.ActiveAlerts()[0]
+	w.entry(fsm.AlertActionItem(alert.Action{Do: alert.DoAck, By: "dispatcher", Match: []string{"alertname=High"}}),
+		fsm.AlertActionItem(alert.Action{Do: alert.DoSilence, Match: []string{"id=" + shared.ID}, For: 3600 * second}))
+
+	w.entry(fsm.RaiseItem(engine.Level))
+	w.pass(25)
+	w.transitions = nil
+	for i, n := range []int64{80, 10, 90} {
+		w.read(w.links[i], n)
+	}
+	w.pass(25)
+
+	w.expectActive("after the rise", "b0 firing", "b2 firing")
+	for _, a := range w.engine.ActiveAlerts() {
+		if a.Episode != shared.Episode || a.Acked == nil || a.Silenced == nil {
+			t.Errorf("%+v does not continue %+v", a, shared)
+		}
+	}
+	if i := slices.IndexFunc(w.transitions, func(t alert.Transition) bool { return t.Notifies() }); i >= 0 {
+		t.Errorf("it notifies: %+v", w.transitions[i])
+	}
+
+	w.read(w.links[0], 10)
+	if last := w.transitions[len(w.transitions)-1]; last.ID != shared.ID || last.To != alert.Resolved || last.Seq <= shared.Seq {
+		t.Errorf("the alert that receivers know does not resolve: %+v", last)
+	}
+}
+
+func TestTheLevelRisesDuringABacklog(t *testing.T) {
+	w := sourceNetwork(t, feature.AlertReplays.Level()-1, "", "from: door, expr: n >= 60, value: n, by: [bus]")
+	l := w.links[0]
+	for _, n := range []int64{10, 70, 10, 80, 90} {
+		w.read(l, n)
+		l.down = true
+	}
+	w.pass(90)
+
+	l.down, l.capacity = false, 1
+	w.pass(3)
+	w.entry(fsm.RaiseItem(engine.Level))
+	w.pass(5)
+	w.expectActive("the newest reading is true", "b0 firing")
+	if got := w.episodes(); len(got) == 0 || got[0] != (episode{1, 2, 70, 70}) {
+		t.Error(got)
+	}
+}
+
+func TestAnAcknowledgementLasts(t *testing.T) {
+	w := sourceNetwork(t, engine.Level, "", "from: door, expr: n >= 60")
+	w.read(w.links[0], 70)
+	match := []string{"bus=b0"}
+	for _, user := range []string{"first", "second"} {
+		w.entry(fsm.AlertActionItem(alert.Action{Do: alert.DoAck, By: user, Match: match}))
+	}
+	w.entry(fsm.AlertActionItem(alert.Action{Do: alert.DoSilence, Match: match, For: 2 * second}))
+	w.pass(5)
+
+	w.expectAlerts("after the silence", "High firing")
+	if by := w.engine.ActiveAlerts()[0].Acked.By; by != "first" {
+		t.Errorf("acknowledged by %s", by)
+	}
+}

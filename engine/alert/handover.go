@@ -1,0 +1,108 @@
+package alert
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine/column/codec"
+)
+
+// Before feature.AlertDefaults, the devices of a rule without by shared one alert. When the level rises, the rule gets
+// an alert for each device, and a firing shared alert is handed over. It waits under a key without values until a device
+// meets the condition, which continues it under the same ID. Further devices whose first reading meets the condition
+// join its episode without a notification.
+
+// InheritedReason is the reason of a transition with which a device joins the episode of a shared alert.
+const InheritedReason = "it continues the alert that the devices of its rule had shared"
+
+// heir is the key that has the ID of the shared alert, until its episode is over.
+type heir struct {
+	packed string
+	id     string // "" if there is no heir
+}
+
+func (h *heir) fields(f *codec.Fields) { f.Pass(&h.packed, &h.id) }
+
+// setHeir changes a copy of the rule's definition, because read views share the original.
+func (r *ruleState) setHeir(h heir) {
+	c := *r.def
+	c.heir = h
+	r.def = &c
+}
+
+// unassigned returns the packed key under which the shared alert waits.
+func (r *ruleState) unassigned() string { return strings.Repeat("\x00", len(r.def.by)) }
+
+// takeShared takes over the firing alert of a rule that has only gained its default by, and reports whether it did.
+func (r *ruleState) takeShared(old *ruleState) bool {
+	gainsKey := r.def.ByDevice && len(old.def.by) == 0 && len(Changes(old.def.Rule, r.def.Rule)) == 0
+	if !gainsKey || len(old.keys) != 1 || old.keys[0].Phase() != firing {
+		return false
+	}
+
+	r.set = old.set
+	r.position = old.position
+	r.adopt(old)
+	r.setHeir(heir{r.unassigned(), old.def.id(old.packed[0])})
+	r.packed = []string{r.unassigned()}
+	r.index = map[string]int32{r.unassigned(): 0}
+	r.update(0, func(a instance) { a.storeReading(nil, true) })
+	return true
+}
+
+// handOver lets the key k take part in the shared alert, before it evaluates a reading with the given condition.
+func (r *ruleState) handOver(k int32, cond tri, now int64) {
+	from, exists := r.index[r.def.heir.packed]
+	if !exists || r.keys[from].Phase() != firing || from == k {
+		return
+	}
+
+	waits := r.packed[from] == r.unassigned()
+	isNew := r.keys[k].decided == 0 && r.keys[k].seq == 0
+	switch {
+	case cond == yes && r.keys[k].seq == 0 && waits:
+		r.update(k, func(a instance) { a.copyAlert(from) })
+		r.keys[k].seq = r.keys[from].seq
+		r.setHeir(heir{r.packed[k], r.def.heir.id})
+		r.update(from, func(a instance) {
+			*a.key = key{machine: newMachine(), queued: a.queued, text: a.text}
+			*a.texts() = texts{}
+		})
+	case cond == yes && isNew:
+		r.active++
+		r.update(k, func(a instance) {
+			a.copyAlert(from)
+			a.announce(now, InheritedReason)
+		})
+		r.copySilences(r.def.heir.id, r.def.id(r.packed[k]))
+	case cond == no && waits && !isNew:
+		// The devices have had their turn, and none meets the condition.
+		r.end(from, now, "no device meets the condition")
+	}
+}
+
+// copyAlert gives a key the episode and the acknowledgement of another one.
+func (a instance) copyAlert(from int32) {
+	source := &a.rule.keys[from]
+	a.machine = source.Checkpoint(a.Last(), &a.rule.timing)
+	tx := a.rule.peekTexts(from).clone()
+	*a.texts() = tx
+	a.forgetPast()
+}
+
+// copySilences repeats the silences of one alert ID for another.
+func (r *ruleState) copySilences(from, to string) {
+	s := r.set
+	for _, x := range s.silences {
+		i := slices.IndexFunc(x.Match, func(m Matcher) bool { return m.Name == alertIDMatcher && m.Op == "=" && m.Value == from })
+		if i < 0 || len(s.silences) >= MaxSilences {
+			continue
+		}
+
+		s.lastSilence++
+		x.ID = s.lastSilence
+		x.Match = slices.Clone(x.Match)
+		x.Match[i].Value = to
+		s.silences = append(slices.Clip(s.silences), x)
+	}
+}

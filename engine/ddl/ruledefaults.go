@@ -1,0 +1,107 @@
+package ddl
+
+import (
+	"slices"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/analyze"
+	"signalbox/engine/plan"
+	"signalbox/engine/plan/coverage"
+	"signalbox/engine/sql"
+	"signalbox/internal/feature"
+	"signalbox/internal/lists"
+)
+
+// withoutLaterDefaults drops the keys that only turn off a default of a later level, which cannot store them.
+func (s *State) withoutLaterDefaults(r alert.Rule) alert.Rule {
+	if !s.features().Has(feature.AlertDefaults) {
+		r.IgnoreLate = false
+		r.IgnoreOverdue = false
+		r.OneAlert = false
+	}
+	return r
+}
+
+// WithDefaultBy returns a rule with the device key of its source as its by, if it has no by of its own and no
+// absent_for.
+func (s *State) WithDefaultBy(r alert.Rule) alert.Rule {
+	return s.withDefaultBy(r, s.Catalog, s.Catalog)
+}
+
+func (s *State) withDefaultBy(r alert.Rule, relations *Catalog, known analyze.Catalog) alert.Rule {
+	if r.ByDevice {
+		r.By = nil
+		r.ByDevice = false
+	}
+	from, err := sql.ParseRelation(r.From)
+	if len(r.By) > 0 || r.OneAlert || r.AbsentFor > 0 || err != nil || !s.features().Has(feature.AlertDefaults) {
+		return r
+	}
+
+	var sources []*sql.Table
+	sql.Walk(from, func(n sql.Node) bool {
+		if t, ok := n.(*sql.Table); ok && relations.Find(t.Name) != nil && relations.Find(t.Name).Kind != KindStatic {
+			sources = append(sources, t)
+		}
+		return true
+	})
+	if len(sources) != 1 || sources[0].Name == HealthStream {
+		return r
+	}
+
+	// A join may make the plain names ambiguous, and a subquery may lack the columns.
+	qualifier := sources[0].Name
+	if sources[0].Alias != nil {
+		qualifier = sources[0].Alias.Name
+	}
+	key := relations.deviceKey(relations.Find(sources[0].Name))
+	for _, prefix := range []string{"", sql.QuoteName(qualifier) + "."} {
+		byDevice := r
+		byDevice.By = lists.Map(key, func(name string) string { return prefix + sql.QuoteName(name) })
+		byDevice.ByDevice = true
+		if len(key) > 0 && s.planRule(&Rule{}, byDevice, &recordingCatalog{Catalog: known}, true) == nil {
+			return byDevice
+		}
+	}
+	return r
+}
+
+// deviceKey returns the columns that tell the devices of a relation apart, or nil. A table without a key of its own has
+// that of its stream, if it has the columns.
+func (c *Catalog) deviceKey(r *Relation) []string {
+	if len(r.Entity) > 0 {
+		return r.Entity
+	}
+
+	for _, source := range c.Dependencies(r.Reads) {
+		lacks := func(name string) bool { return Ordinal(r.Schema, name) < 0 }
+		if source.Kind == KindStream && len(source.Entity) > 0 && !slices.ContainsFunc(source.Entity, lacks) {
+			return source.Entity
+		}
+	}
+	return nil
+}
+
+// PeriodOf returns the function that maps the time of a reading to the time of a rule's row for it. It returns nil if
+// the rule's time does not follow event time. If approximate is set, a time such as max(time) stands for its window.
+func (c *Catalog) PeriodOf(rule *Rule, approximate bool) func(t int64) int64 {
+	what := "exact periods of rules"
+	if approximate {
+		what = "approximate periods of rules"
+	}
+
+	var scan func(s *plan.Scan) coverage.Rows
+	scan = func(s *plan.Scan) coverage.Rows {
+		if r := c.Find(s.Table); r != nil && r.Kind == KindStreaming {
+			return Derived(c, r, what, func() coverage.Rows { return coverage.Of(r.Query.Root, 0, scan) })
+		}
+
+		rows := coverage.Source(s.Out, coverage.Complete)
+		rows.Approximate = approximate
+		rows.Spans = true
+		return rows
+	}
+
+	rows := coverage.Of(rule.Query.Root, 0, scan)
+	return rows.Clock(Ordinal(rule.Query.Root.Schema(), alert.TimeColumn))
+}

@@ -1,0 +1,147 @@
+package latest
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
+)
+
+// A live version is stale in the columns that it carries over from before an outage, because the backlog may have newer
+// values for them. Together with the live values, they may describe a state that the device never had. A rule that
+// judges such a column gets the version only when the backlog has supplied the column.
+
+// Bounds of the wait of a stale version. Beyond them, it gets the values that the backlog has supplied so far.
+const (
+	maxWithheld     = 256            // versions per key
+	maxWithheldTime = 60 * 1_000_000 // µs
+)
+
+// allFresh is laneValues.fresh when no column is stale.
+const allFresh = ^uint64(0)
+
+// withheldVersion is a stale version that waits in its lane.
+type withheldVersion struct {
+	at     int64
+	stale  uint64 // the stale columns; see Recorder.sets
+	values string // the encoded values of Recorder.columns
+}
+
+// allSets returns the bits of all columns with a FILTER.
+func (r *Recorder) allSets() uint64 { return allFresh >> (64 - min(64, len(r.filtered))) }
+
+// withhold stores the stale versions among v in their lanes. lanes has the key in Lanes of each version.
+func (r *Recorder) withhold(v *Versions, lanes []string, times func(i int) int64) {
+	var columns []*column.Column
+	for _, c := range r.columns {
+		columns = append(columns, v.Rows.Cols[c])
+	}
+
+	for i, key := range lanes {
+		x := r.Lanes.byKey[key]
+		if key == "" || (v.stale[i] == 0 && x.withheld == nil) {
+			continue
+		}
+
+		// A later row of the same message completes the version.
+		if n := len(x.withheld); n > 0 && x.withheld[n-1].at == times(i) {
+			x.withheld = x.withheld[:n-1]
+		}
+		if v.stale[i] != 0 {
+			x.withheld = append(x.withheld, withheldVersion{times(i), v.stale[i], encode(columns, i)})
+		}
+		r.Lanes.put(key, x)
+	}
+}
+
+// Release completes the stale versions whose wait is over, and adds them to the versions of the entry as a backlog. It
+// must be called after the table has run.
+func (r *Recorder) Release() {
+	var keys []string
+	for key, x := range r.Lanes.byKey { // unordered: sorted below
+		if x.table != r.Table || x.fresh == allFresh {
+			continue
+		}
+
+		tooLong := len(x.withheld) >= maxWithheld || (len(x.withheld) > 0 && r.Lanes.now-x.since > maxWithheldTime)
+		if tooLong || (x.overtaken && !r.Owes(x.agent, x.since)) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+
+	for _, key := range keys {
+		x := r.Lanes.byKey[key]
+		supplied := r.decodeLane(x.backlog)
+		if len(x.withheld) > 0 {
+			r.versions = append(r.versions, r.completed(&x, supplied))
+		}
+
+		live := r.newColumns(1)
+		for j, value := range r.decodeLane(x.live) {
+			if x.fresh>>(j%64)&1 == 0 {
+				value = supplied[j]
+			}
+			live[j].Append(value)
+		}
+
+		x.live = encode(live, 0)
+		x.fresh = allFresh
+		x.withheld = nil
+		r.Lanes.put(key, x)
+	}
+}
+
+// completed returns the withheld versions of a key, with the supplied values in their stale columns.
+func (r *Recorder) completed(x *laneValues, supplied []column.Datum) Versions {
+	schema := r.Node.Schema()
+	v := Versions{Backlog: true, released: true}
+	v.source.Origin.Agent = x.agent
+	v.Rows = &column.Batch{Schema: schema, Cols: make([]*column.Column, len(schema.Fields)), Len: len(x.withheld)}
+	for _, c := range r.columns {
+		v.Rows.Cols[c] = column.New(schema.Fields[c].Type, len(x.withheld))
+	}
+
+	for _, version := range x.withheld {
+		v.stale = append(v.stale, version.stale)
+		reader := codec.NewReader([]byte(version.values), "latest values")
+		for _, c := range r.columns {
+			value := reader.Value(schema.Fields[c].Type)
+			if j := slices.Index(r.filtered, c-len(r.aggregate.Keys)); j >= 0 && version.stale>>(j%64)&1 != 0 {
+				value = supplied[j]
+			}
+			v.Rows.Cols[c].Append(value)
+		}
+	}
+	return v
+}
+
+// Judgeable returns the versions that a rule with the given judged columns gets now. It gets a version that is stale in
+// one of them when it is released, and any other version at once.
+func (r *Recorder) Judgeable(v *Versions, judged []int) *Versions {
+	if v.stale == nil {
+		return v
+	}
+
+	var bits uint64
+	for j, call := range r.filtered {
+		if slices.Contains(judged, len(r.aggregate.Keys)+call) {
+			bits |= 1 << (j % 64)
+		}
+	}
+
+	dropped := make([]bool, len(v.stale))
+	for i, stale := range v.stale {
+		dropped[i] = (stale&bits != 0) != v.released
+	}
+
+	out := *v
+	out.drop(dropped)
+	return &out
+}
+
+// withheldFields saves or loads what feature.AlertReplays adds to a lane.
+func (x *laneValues) withheldFields(f *codec.Fields) {
+	f.Pass(&x.fresh, &x.overtaken)
+	codec.List(f, &x.withheld, func(v *withheldVersion) { f.Pass(&v.at, &v.stale, &v.values) })
+}
