@@ -287,7 +287,7 @@ func (d *delivery) handle(t *turn, records []record, a answer, took time.Duratio
 	t.notBefore = time.Time{}
 	t.wasTried = true
 	t.answeredAt = time.Now()
-	t.wasSlow = took > slowAnswer
+	t.failedSlowly = took > slowAnswer && (a.verdict == failing || a.verdict == busy)
 
 	switch a.verdict {
 	case delivered:

@@ -68,9 +68,10 @@ type lane struct {
 	rows int
 	// failure is the reason why the last request was not accepted, or nil.
 	failure error
-	// answeredAt is when the answer to the last request was handled, and wasSlow says that it took over slowAnswer.
+	// answeredAt is when the answer to the last request was handled.
 	answeredAt time.Time
-	wasSlow    bool
+	// failedSlowly is set if that request has taken longer than slowAnswer, and was neither accepted nor refused.
+	failedSlowly bool
 	// pending is a request whose answer has not been handled yet, or nil.
 	pending *slowRetry
 	// notBefore is the earliest time for the next request, according to Retry-After.

@@ -32,7 +32,7 @@ func (r *slowRetry) isRunning() bool {
 // retriesInBackground reports whether a lane's next request is a slowRetry.
 func (d *delivery) retriesInBackground(t *turn) bool {
 	isInOrder := len(t.aside) == 0 && !d.isEarly
-	return t.failure != nil && t.wasSlow && isInOrder && !t.key.isSync && len(d.address.columns) > 0
+	return t.failure != nil && t.failedSlowly && isInOrder && !t.key.isSync && len(d.address.columns) > 0
 }
 
 // waitsForSlowRetry reports whether the running slowRetry keeps a lane from making a request.
