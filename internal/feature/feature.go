@@ -399,4 +399,17 @@ const (
 	AlertDefaults
 	// ControlledThings adds the option controls, by which tables that share a topic say whether they command the same thing.
 	ControlledThings
+	// LinePositions adds geo_line_locate and geo_line_distance.
+	LinePositions
+	// Folds adds fold.
+	Folds
+	// NearestJoins adds NEAREST … BY, and evaluates the condition of any join in parts if its values are large.
+	NearestJoins
+	// ChargedReads charges a recomputed query for all rows that its operators read.
+	ChargedReads
+	// Views adds CREATE VIEW.
+	Views
+	// FunctionsAnywhere allows a lookup by a sub-query beside aggregates, in ORDER BY and in ON, and a parameter where a
+	// constant is needed. It refuses a call whose argument cannot be converted, or would have its fields swapped.
+	FunctionsAnywhere
 )
