@@ -156,6 +156,8 @@ func tooLong(text string) error {
 // start with "at" or "starts" only look ahead. A method fails by panicking with an *Error, which guard recovers, so
 // failAt, syntaxError, unexpected and unsupported never return.
 type parser struct {
+	shortened []shortenedToken // in the order of their positions
+
 	src   string
 	toks  []token   // ends with tEOF
 	i     int       // the index of the current token

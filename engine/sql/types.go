@@ -181,9 +181,24 @@ var intervalFields = []string{"YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND"
 
 // openType consumes the < after the type name t.
 func (p *parser) openType(t *token) {
+	p.restoreTokens()
 	if !p.acceptOp("<") {
 		p.failAt(t.pos, "INCOMPLETE_TYPE_DEFINITION."+strings.ToUpper(t.val), "42K01",
 			"the type "+strings.ToUpper(t.val)+" needs type parameters", "write "+strings.ToUpper(t.val)+"<…>")
+	}
+}
+
+// shortenedToken is a token as it was before closeType replaced it.
+type shortenedToken struct {
+	at    int
+	whole token
+}
+
+// restoreTokens undoes what closeType has done to the tokens ahead, for a type that is parsed a second time.
+func (p *parser) restoreTokens() {
+	for n := len(p.shortened); n > 0 && p.shortened[n-1].at > p.i; n-- {
+		p.toks[p.shortened[n-1].at] = p.shortened[n-1].whole
+		p.shortened = p.shortened[:n-1]
 	}
 }
 
@@ -193,6 +208,7 @@ func (p *parser) closeType() {
 	t := p.peek()
 	startsWithBracket := t.op(">>") || t.op(">>>") || t.op(">=")
 	if startsWithBracket && t.end-t.off == len(t.val) {
+		p.shortened = append(p.shortened, shortenedToken{p.i, *t})
 		rest := *t
 		rest.val = t.val[1:]
 		rest.off = t.off + 1
