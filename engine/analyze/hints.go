@@ -113,11 +113,12 @@ var foreignFunctions = map[string]string{
 	"anomalydetection_spikeanddip": anomalyHint,
 
 	// Geography.
-	"st_distance":       "geo_distance(lat1, lon1, lat2, lon2), in metres",
-	"haversine":         "geo_distance($1, $2, …), in metres",
-	"st_distancesphere": "geo_distance(lat1, lon1, lat2, lon2), in metres",
-	"st_contains":       "geo_within(lat, lon, 'POLYGON((…))')",
-	"st_within":         "geo_within(lat, lon, 'POLYGON((…))')",
+	"st_distance":        "geo_distance(lat1, lon1, lat2, lon2), in metres",
+	"haversine":          "geo_distance($1, $2, …), in metres",
+	"st_distancesphere":  "geo_distance(lat1, lon1, lat2, lon2), in metres",
+	"st_contains":        "geo_within(lat, lon, 'POLYGON((…))')",
+	"st_within":          "geo_within(lat, lon, 'POLYGON((…))')",
+	"st_linelocatepoint": "geo_line_locate(lat, lon, 'LINESTRING(…)'), in metres",
 
 	// JSON, arrays, conversions and formats.
 	"json_value":             "get_json_object($1, $2)",

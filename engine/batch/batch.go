@@ -80,9 +80,9 @@ type run struct {
 	opt    Options
 	guard  *guard
 
-	rows     []int32                          // scratch space for filter
-	polygons expr.PolygonCache                // used if Options.Joins is nil
-	steps    map[*plan.StepRows]*column.Batch // the rows of the previous step of each running WITH RECURSIVE
+	rows   []int32                          // scratch space for filter
+	shapes expr.GeometryCache               // used if Options.Joins is nil
+	steps  map[*plan.StepRows]*column.Batch // the rows of the previous step of each running WITH RECURSIVE
 
 	// kept is how many bytes the callback of each has retained from the current part. It is negative if the callback
 	// has freed more than it took. After every part, each adds it to the guard and resets it.

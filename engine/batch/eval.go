@@ -81,9 +81,9 @@ const evalRows = 16 << 10
 // context returns an evaluation context for one piece. The context polls for an interrupt, so that a cancelled query
 // also stops in the middle of a slow expression.
 func (x *run) context() *expr.Context {
-	ctx := &expr.Context{Polygons: &x.polygons}
+	ctx := &expr.Context{Geometries: &x.shapes}
 	if x.opt.Joins != nil {
-		ctx.Polygons = &x.opt.Joins.polygons
+		ctx.Geometries = &x.opt.Joins.shapes
 	}
 	if x.guard.interrupt != nil {
 		ctx.Ask = x.guard.checkInterrupt

@@ -7,7 +7,7 @@ import (
 	"signalbox/engine/plan/joinside"
 )
 
-// JoinCache keeps indexes and parsed polygons between runs of the same plan nodes. Its contents never change a result.
+// JoinCache keeps indexes and parsed geometries between runs of the same plan nodes. Its contents never change a result.
 type JoinCache struct {
 	// Version returns a number that changes whenever the rows of a sub-plan change. ok is false if there is no such
 	// number.
@@ -15,8 +15,8 @@ type JoinCache struct {
 	// Prepared returns the static side of a join, or nil if the join has to compute it. The field may be nil.
 	Prepared func(joinside.Spec) *joinside.Side
 
-	indexes  map[indexKey]*cachedIndex
-	polygons expr.PolygonCache
+	indexes map[indexKey]*cachedIndex
+	shapes  expr.GeometryCache
 }
 
 // indexKey identifies a join by its right input and condition, because the join node itself may be a copy (see

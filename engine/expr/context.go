@@ -38,8 +38,8 @@ type Context struct {
 	// which the caller must recover.
 	Ask func()
 
-	// Polygons may be shared by the contexts of one goroutine. If it is nil, the Context creates its own cache.
-	Polygons *PolygonCache
+	// Geometries may be shared by the contexts of one goroutine. If it is nil, the Context creates its own cache.
+	Geometries *GeometryCache
 }
 
 // lentColumn is a column in use, with the dictionary that it owns. An expression may point the column to another

@@ -41,6 +41,7 @@ const (
 	maxFoldCost = 1 << 20
 
 	costOfJSONNode = 128 // one value of a parsed JSON document
+	hashedPerUnit  = 16  // bytes that are hashed for one unit
 )
 
 // account tracks what the rows of a batch cost. Lambdas, however deeply nested, are charged to the account of the
@@ -240,6 +241,9 @@ func (e *scalar) spendOnArgs(ctx *Context, a []column.Datum) *Error {
 
 	if n == 0 {
 		return nil
+	}
+	if e.onlyHashes {
+		n /= hashedPerUnit
 	}
 	return ctx.spend(n)
 }

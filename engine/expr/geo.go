@@ -2,6 +2,7 @@ package expr
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -29,7 +30,7 @@ func geoFunctions() []function {
 		bindGeoWithin)
 	within.beyondSpark = true
 
-	return []function{dist, within}
+	return append(lineFunctions(), dist, within)
 }
 
 // OnGlobe reports whether lat and lon are a valid position in degrees.
@@ -59,55 +60,60 @@ type geoRings [][]geoPoint
 // MaxVertices is the largest number of points in a polygon.
 const MaxVertices = 10000
 
-// parseWKT parses the well-known text (WKT) forms POLYGON((x y, …), …) and MULTIPOLYGON(((x y, …)), …).
-func parseWKT(s string) (geoRings, bool) {
-	s = strings.ToUpper(strings.TrimSpace(s))
-	ringDepth := 2 // the nesting level of parentheses at which the rings are
-	body, ok := strings.CutPrefix(s, "POLYGON")
+// parsePolygon parses the well-known text (WKT) forms POLYGON((x y, …), …) and MULTIPOLYGON(((x y, …)), …).
+func parsePolygon(s string) (geoRings, bool) {
+	rings, ok := parseWKT(s, "POLYGON", 2, MaxVertices)
+	isOpen := func(ring []geoPoint) bool { return len(ring) < 4 || ring[0] != ring[len(ring)-1] }
+	return rings, ok && !slices.ContainsFunc(rings, isOpen)
+}
+
+// parseWKT returns the lists of points of a geometry of one kind, or of its MULTI form. depth is the number of
+// parentheses around a list in the simple form.
+func parseWKT(s, kind string, depth, maxPoints int) (lists [][]geoPoint, ok bool) {
+	s, multi := strings.CutPrefix(strings.ToUpper(strings.TrimSpace(s)), "MULTI")
+	if multi {
+		depth++
+	}
+	body, ok := strings.CutPrefix(s, kind)
 	if !ok {
-		if body, ok = strings.CutPrefix(s, "MULTIPOLYGON"); !ok {
-			return nil, false
-		}
-		ringDepth = 3
+		return nil, false
 	}
 
-	var out geoRings
-	var open, vertices int
+	var open, points int
 	start := -1
 	body = strings.TrimSpace(body)
 	for i := range len(body) {
 		switch body[i] {
 		case '(':
 			open++
-			if open > ringDepth {
+			if open > depth {
 				return nil, false
 			}
 			start = i + 1
 		case ')':
-			if open == ringDepth {
-				ring, ok := parseRing(body[start:i])
-				vertices += len(ring)
-				if !ok || vertices > MaxVertices {
+			if open == depth {
+				list, ok := parsePoints(body[start:i])
+				points += len(list)
+				if !ok || points > maxPoints {
 					return nil, false
 				}
-				out = append(out, ring)
+				lists = append(lists, list)
 			}
 			open--
 			if open < 0 {
 				return nil, false
 			}
 		default:
-			if open < ringDepth && strings.IndexByte(" ,\t\n\r", body[i]) < 0 {
+			if open < depth && strings.IndexByte(" ,\t\n\r", body[i]) < 0 {
 				return nil, false
 			}
 		}
 	}
-	return out, open == 0 && len(out) > 0
+	return lists, open == 0 && len(lists) > 0
 }
 
-// parseRing parses a list of at least four points, of which the last equals the first.
-func parseRing(s string) ([]geoPoint, bool) {
-	var ring []geoPoint
+// parsePoints parses a list of the form x y, x y, ….
+func parsePoints(s string) (list []geoPoint, ok bool) {
 	for pair := range strings.SplitSeq(s, ",") {
 		f := strings.Fields(pair)
 		if len(f) != 2 {
@@ -118,9 +124,9 @@ func parseRing(s string) ([]geoPoint, bool) {
 		if err1 != nil || err2 != nil || !OnGlobe(y, x) {
 			return nil, false
 		}
-		ring = append(ring, geoPoint{x, y})
+		list = append(list, geoPoint{x, y})
 	}
-	return ring, len(ring) >= 4 && ring[0] == ring[len(ring)-1]
+	return list, true
 }
 
 // contains casts a ray eastwards from p. The point is inside if the ray crosses an odd number of edges.
@@ -150,7 +156,7 @@ func bindGeoWithin(name string, b []Expr) (Expr, error) {
 	// A constant polygon is parsed once, so that a malformed one is an error of the analysis.
 	var fixed geoRings
 	if d, ok := Constant(Fold(b[2])); ok && !d.Null {
-		if fixed, ok = parseWKT(d.S); !ok {
+		if fixed, ok = parsePolygon(d.S); !ok {
 			e := errWKT(d.S)
 			e.Phase = Analysis
 			return nil, e
@@ -175,13 +181,32 @@ func bindGeoWithin(name string, b []Expr) (Expr, error) {
 	return &scalar{name: name, args: b, t: column.Of(column.Boolean), metered: within}, nil
 }
 
-// maxCachedWKT is the total length in bytes of the WKT strings above which a PolygonCache is emptied.
+// maxCachedWKT is the total length in bytes of the WKT strings above which a GeometryCache is emptied.
 const maxCachedWKT = 64 << 20
 
-// PolygonCache avoids parsing the polygons of a table again for each reading. It affects neither results nor costs.
-type PolygonCache struct {
-	byText map[string]*polygon
-	bytes  int
+// GeometryCache avoids parsing the polygons and lines of a table again for each reading. It affects neither results
+// nor costs.
+type GeometryCache struct {
+	polygons  map[string]*polygon
+	lines     map[string]*line
+	lastLines map[lineSample]*line // of the lines with one sample, the one that was used last
+	bytes     int
+}
+
+func (c *Context) geometries() *GeometryCache {
+	top := c.outermost()
+	if top.Geometries == nil {
+		top.Geometries = &GeometryCache{}
+	}
+	return top.Geometries
+}
+
+// reserve makes room for a geometry.
+func (g *GeometryCache) reserve(wkt string) {
+	if g.polygons == nil || g.bytes > maxCachedWKT {
+		*g = GeometryCache{polygons: map[string]*polygon{}, lines: map[string]*line{}, lastLines: map[lineSample]*line{}}
+	}
+	g.bytes += len(wkt)
 }
 
 // polygon is a parsed polygon with its bounding box in degrees.
@@ -192,17 +217,12 @@ type polygon struct {
 
 // polygon parses WKT through the cache. It returns nil if the string is invalid.
 func (c *Context) polygon(wkt string) *polygon {
-	top := c.outermost()
-	if top.Polygons == nil {
-		top.Polygons = &PolygonCache{}
-	}
-	cache := top.Polygons
-
-	if p := cache.byText[wkt]; p != nil {
+	cache := c.geometries()
+	if p := cache.polygons[wkt]; p != nil {
 		return p
 	}
 
-	rings, ok := parseWKT(wkt)
+	rings, ok := parsePolygon(wkt)
 	if !ok {
 		return nil
 	}
@@ -216,11 +236,8 @@ func (c *Context) polygon(wkt string) *polygon {
 		}
 	}
 
-	if cache.byText == nil || cache.bytes > maxCachedWKT {
-		*cache = PolygonCache{byText: map[string]*polygon{}}
-	}
-	cache.byText[wkt] = p
-	cache.bytes += len(wkt)
+	cache.reserve(wkt)
+	cache.polygons[wkt] = p
 	return p
 }
 

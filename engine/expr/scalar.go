@@ -52,6 +52,9 @@ type scalar struct {
 	safe  bool // eval never fails
 	infix bool // the call is printed as (a op b)
 
+	// onlyHashes is set if a long argument is the key of a cache, which costs far less than reading it.
+	onlyHashes bool
+
 	// period, if not 0, is a duration in µs. It says that the result depends only on which period of that length
 	// contains the first argument, as when a timestamp is formatted to the minute.
 	period int64
