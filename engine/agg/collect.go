@@ -27,6 +27,8 @@ func Held(a Accumulator, group int32) int32 {
 		return a.lists.chains.held[group]
 	case *distinctAcc:
 		return a.chains.held[group]
+	case *foldAcc:
+		return a.held(group)
 	}
 	return 0
 }

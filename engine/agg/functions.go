@@ -243,6 +243,10 @@ func table() []entry {
 				"For irregular readings pass a half-life instead, such as INTERVAL 5 MINUTES: the weight is then "+
 				"1 - 0.5^(time since the previous value / half_life). NULL, NaN and infinite values are skipped.",
 			"ema(passengers, 0.5) OVER (PARTITION BY bus ORDER BY time)", bindEMA).over().needs(feature.StreamAnalytics),
+		fn("fold(start, state -> next) OVER (… ORDER BY time)",
+			"A state that each row computes from the state of the row before it. The first row of a partition gets start, "+
+				"which also sets the type. A row whose step fails leaves the state unchanged.",
+			"fold(0, n -> if(speed > 0, 0, n + 1)) OVER (PARTITION BY bus ORDER BY time)", bindFold).over().needs(feature.Folds),
 		fn("forecast(x, ahead [, season [, level [, trend [, seasonal]]]]) OVER (… ORDER BY time)",
 			"Holt-Winters forecast of x, ahead rows later; 0 gives the prediction for this row. "+
 				"season is the period in rows; 1 (the default) is none. Gaps do not shift the season. "+

@@ -156,17 +156,11 @@ func (b *binder) analyticCall(c *sql.Call, spec *sql.WindowSpec, n *plan.Analyti
 		panic(fail(c.Pos, "DISTINCT_WINDOW_FUNCTION_UNSUPPORTED", "0A000",
 			"%s(DISTINCT …) OVER is not possible; compute the distinct values in a sub-query", c.Name))
 	}
-	if c.Filter != nil && isAnalyticOnly(c.Name) {
+	if c.Filter != nil && (isAnalyticOnly(c.Name) || c.Name == "fold") {
 		panic(unsupported(c.Pos, "FILTER on "+c.Name, "use CASE inside the argument"))
 	}
 
-	args := c.Args
-	if len(args) == 1 {
-		if star, ok := args[0].(*sql.Star); ok && c.Name == "count" {
-			args = b.countArgs(star, c)
-		}
-	}
-	bound := b.bindAll(args)
+	bound := b.analyticArgs(c)
 	out.Frame = b.frame(c, spec, n)
 	checkFrame(c, spec)
 
@@ -205,6 +199,20 @@ func (b *binder) analyticCall(c *sql.Call, spec *sql.WindowSpec, n *plan.Analyti
 	return out
 }
 
+// analyticArgs binds the arguments of a function with OVER.
+func (b *binder) analyticArgs(c *sql.Call) []expr.Expr {
+	switch {
+	case c.Name == "fold" && len(c.Args) == 2:
+		start := b.bind(c.Args[0])
+		return []expr.Expr{start, b.argument(c, []expr.Expr{start}, c.Args[1])}
+	case c.Name == "count" && len(c.Args) == 1:
+		if star, ok := c.Args[0].(*sql.Star); ok {
+			return b.bindAll(b.countArgs(star, c))
+		}
+	}
+	return b.bindAll(c.Args)
+}
+
 // checkFrame checks the OVER clause against the function. It refuses a frame if the function has a fixed one, an order
 // if the function reads the whole partition, and nth_value without an order.
 func checkFrame(c *sql.Call, spec *sql.WindowSpec) {
@@ -214,7 +222,7 @@ func checkFrame(c *sql.Call, spec *sql.WindowSpec) {
 		if f != nil {
 			panic(fail(f.Pos, "_LEGACY_ERROR_TEMP_1035", "", "%s looks at one row: it takes no frame", c.Name))
 		}
-	case "row_number", "rank", "dense_rank", "percent_rank", "cume_dist", "ntile":
+	case "row_number", "rank", "dense_rank", "percent_rank", "cume_dist", "ntile", "fold":
 		wantsRows := c.Name != "cume_dist" // cume_dist has a RANGE frame
 		isFixedFrame := f == nil || (f.Rows == wantsRows && f.Start.Kind == sql.UnboundedPreceding && f.End.Kind == sql.CurrentRow)
 		if !isFixedFrame {
@@ -311,6 +319,9 @@ func constantArg(c *sql.Call, args []expr.Expr, i int) {
 // ORDER BY, and RANGE UNBOUNDED PRECEDING (peers included) with it.
 func (b *binder) frame(c *sql.Call, spec *sql.WindowSpec, n *plan.Analytic) plan.Frame {
 	f := spec.Frame
+	if c.Name == "fold" { // each of several rows with one time has a step and a result of its own
+		return plan.Frame{Rows: true, StartUnbounded: true}
+	}
 	if f == nil || (isAnalyticOnly(c.Name) && c.Name != "nth_value") {
 		return plan.Frame{StartUnbounded: true, EndUnbounded: len(n.Order) == 0}
 	}

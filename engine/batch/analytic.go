@@ -306,7 +306,7 @@ func (x *run) addRows(acc agg.Accumulator, rows, zeros []int32, args []*column.C
 	for len(rows) > 0 {
 		x.guard.checkInterrupt()
 		n := min(len(rows), evalRows)
-		ctx := new(expr.Context)
+		ctx := &expr.Context{Geometries: &x.shapes}
 		acc.Add(ctx, zeros[:n], args, rows[:n])
 		if len(ctx.Errors) > 0 && x.opt.Strict {
 			panic(stop{ctx.Errors[0].Err})

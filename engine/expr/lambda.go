@@ -16,6 +16,12 @@ type lambdaVar struct {
 // NewLambdaVar makes a parameter for NewLambda; use the same value in the body.
 func NewLambdaVar(name string, t column.Type) Expr { return &lambdaVar{name, t} }
 
+// IsLambdaVar reports whether e is a value of NewLambdaVar.
+func IsLambdaVar(e Expr) bool {
+	_, ok := e.(*lambdaVar)
+	return ok
+}
+
 func (e *lambdaVar) Type() column.Type { return e.t }
 func (e *lambdaVar) Children() []Expr  { return nil }
 func (e *lambdaVar) String() string    { return e.name }
@@ -68,6 +74,33 @@ func (e *lambda) Eval(*Context, *column.Batch, []int32) *column.Column {
 	panic("expr: a lambda has no value of its own")
 }
 
+// Closure returns the body of a lambda of one parameter as an expression over a batch of its own. Column 0 of that batch
+// is the parameter, and the other columns are the values in captured. body is nil if e is no such lambda.
+func Closure(e Expr) (body Expr, captured []Expr) {
+	l, ok := e.(*lambda)
+	if !ok || len(l.params) != 1 {
+		return nil, nil
+	}
+
+	body = Rewrite(l.body, func(x Expr) Expr {
+		_, isColumn := x.(*columnRef)
+		switch {
+		case x == Expr(l.params[0]):
+			return NewColumn(0, "", x.Type())
+		case !isColumn && !IsNow(x) && !IsOuter(x):
+			return x
+		}
+
+		i := slices.IndexFunc(captured, func(c Expr) bool { return c == x || (!IsOuter(x) && c.String() == x.String()) })
+		if i < 0 {
+			i = len(captured)
+			captured = append(captured, x)
+		}
+		return NewColumn(1+i, "", x.Type())
+	})
+	return body, captured
+}
+
 // LambdaParams returns the types of the parameters of the lambda that is the
 // next argument of a function, after the arguments given so far; n is the
 // number of parameters written in the lambda.
@@ -95,6 +128,10 @@ func LambdaParams(name string, args []Expr, n int) ([]column.Type, error) {
 			types = []column.Type{args[1].Type(), elem(0)}
 		} else if len(args) == 3 {
 			types = []column.Type{args[1].Type()}
+		}
+	case "fold":
+		if len(args) == 1 {
+			types = []column.Type{args[0].Type()}
 		}
 	case "map_zip_with":
 		if len(args) == 2 && args[0].Type().Kind == column.Map {
