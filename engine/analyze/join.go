@@ -8,6 +8,7 @@ import (
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/feature"
 )
 
 var joinKinds = map[sql.JoinKind]plan.JoinKind{
@@ -27,6 +28,7 @@ func (a *analyzer) join(left, right *rel, j *sql.Join, sc scope) *rel {
 		m.using(j.Pos, name)
 	}
 	m.on(j)
+	m.nearest(j)
 
 	out := m.join(joinKinds[j.Kind], j.Pos)
 	out = a.filtered(out, sc, "the condition of a join", m.after...)
@@ -52,6 +54,10 @@ func commonNames(left, right *rel) []string {
 // on adds the ON condition of a join. A conjunct with a sub-query becomes a filter above an inner join. For other
 // joins, the sub-query is first joined to the side whose columns it uses.
 func (m *joinBuilder) on(j *sql.Join) {
+	// All sub-queries must be attached before anything is bound, because they move the columns of the right side.
+	if j.Nearest != nil {
+		m.attach(j.Nearest.Rank)
+	}
 	if j.On == nil {
 		return
 	}
@@ -66,7 +72,7 @@ func (m *joinBuilder) on(j *sql.Join) {
 		case !hasSubquery(c):
 			plain = append(plain, c)
 			continue
-		case j.Kind == sql.InnerJoin || j.Kind == sql.CrossJoin:
+		case (j.Kind == sql.InnerJoin || j.Kind == sql.CrossJoin) && j.Nearest == nil:
 			probe := *m // attach is only called for its errors
 			probe.attach(c)
 			m.after = append(m.after, c)
@@ -79,6 +85,26 @@ func (m *joinBuilder) on(j *sql.Join) {
 	for _, c := range plain {
 		m.add(c)
 	}
+}
+
+// nearest adds the clause NEAREST … BY of a join.
+func (m *joinBuilder) nearest(j *sql.Join) {
+	n := j.Nearest
+	if n == nil {
+		return
+	}
+	m.a.require(feature.NearestJoins, n.Pos, "NEAREST")
+	if j.Kind != sql.InnerJoin && j.Kind != sql.LeftJoin {
+		panic(fail(n.Pos, "NEAREST_BY_JOIN.UNSUPPORTED_JOIN_TYPE", "42604",
+			"NEAREST finds the best matches of each left row, so it needs JOIN or LEFT JOIN, not %s JOIN", j.Kind))
+	}
+
+	by := &binder{a: m.a, scope: m.scope, rel: m.both(), clause: "NEAREST", subs: m.subqueryResults()}
+	rank := by.bind(n.Rank)
+	if rank.Type().Kind == column.Map {
+		panic(fail(n.Rank.Position(), "DATATYPE_MISMATCH.INVALID_ORDERING_TYPE", "42K09", "NEAREST cannot rank by %s", rank.Type()))
+	}
+	m.node.Nearest = plan.Nearest{Rank: rank, Count: n.Count, Largest: n.Similarity}
 }
 
 // add adds one conjunct of the condition, as a pair of keys if it is an equality between the two sides.
@@ -253,7 +279,7 @@ func (m *joinBuilder) join(kind plan.JoinKind, pos sql.Pos) *rel {
 	if kind == plan.Cross && (len(n.LeftKeys) > 0 || n.Cond != nil) {
 		n.Kind = plan.Inner
 	}
-	if kind == plan.Inner && len(n.LeftKeys) == 0 && n.Cond == nil {
+	if kind == plan.Inner && len(n.LeftKeys) == 0 && n.Cond == nil && n.Nearest.Rank == nil {
 		n.Kind = plan.Cross
 	}
 

@@ -89,6 +89,9 @@ func (l *lateralLeft) project(joined *rel, cells []expr.Expr) *rel {
 
 // checkLateral refuses the kinds of join that cannot be combined with LATERAL.
 func checkLateral(j *sql.Join) {
+	if j.Nearest != nil {
+		panic(unsupported(j.Nearest.Pos, "NEAREST with LATERAL", "join the table itself, and write the condition in ON"))
+	}
 	var err error
 	switch {
 	case j.Natural:

@@ -122,6 +122,7 @@ func (p *pruner) join(n *plan.Join, have []bool) {
 	add := func(i int) { both[i] = true }
 
 	plan.EachColumn(n.Cond, add)
+	plan.EachColumn(n.Nearest.Rank, add)
 	for i := range n.LeftKeys {
 		plan.EachColumn(n.LeftKeys[i], add)
 		plan.EachColumn(n.RightKeys[i], func(c int) { both[lw+c] = true })

@@ -108,6 +108,8 @@ func pushJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 		switch {
 		case n.Kind != plan.Right && n.Kind != plan.Full && readsOnly(c, isLeft):
 			left = append(left, c)
+		case n.Nearest.Rank != nil:
+			above = append(above, c)
 		case (inner || n.Kind == plan.Right) && readsOnly(c, isRight):
 			right = append(right, expr.Moved(c, -lw))
 		case inner && addKey(n, c, lw):

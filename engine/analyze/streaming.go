@@ -213,6 +213,10 @@ func (c *checker) join(n *plan.Join) error {
 			"compare with = only, without GROUP BY or LIMIT, so that it becomes a join with a table")
 	}
 
+	if right && n.Nearest.Rank != nil {
+		return c.refuse(n, "NEAREST cannot choose among the rows of a stream, because a better one may still come; "+
+			"put the stream on the left, and a table on the right")
+	}
 	if left && right {
 		return c.streamJoin(n)
 	}

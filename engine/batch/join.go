@@ -265,6 +265,9 @@ func (j *joiner) flush() {
 		}
 		pairs = kept
 	}
+	if j.n.Nearest.Rank != nil {
+		pairs = j.nearest(pairs)
+	}
 
 	for _, p := range pairs {
 		if j.n.Kind == plan.LeftSingle && j.hitLeft[p[0]] {

@@ -25,7 +25,7 @@ func (x *run) joinParts(n *plan.Join) Parts {
 
 	left, right := x.parts(n.Left), x.parts(n.Right)
 	kind, swappable := mirrored[n.Kind]
-	swappable = swappable && right != nil
+	swappable = swappable && right != nil && n.Nearest.Rank == nil
 	if left == nil && !swappable {
 		return nil
 	}

@@ -49,7 +49,7 @@ func withOptional(columns []property.Column, optional bool) []property.Column {
 func (n *Join) deriveLookup(d *derivation, rows property.Rows, table property.Shape, tableKeys []expr.Expr) property.Rows {
 	switch {
 	case n.Kind == Semi, n.Kind == Anti, n.Kind == Mark: // These never repeat a row.
-	case n.Kind == LeftSingle, table.Identifies(valuesOf(d.meaningsOf(tableKeys, table.Columns))) && len(n.Params) == 0:
+	case n.Kind == LeftSingle, n.Nearest.Count == 1, table.Identifies(valuesOf(d.meaningsOf(tableKeys, table.Columns))) && len(n.Params) == 0:
 		d.numberMatches(n, &rows, oneMatch)
 	default:
 		d.numberMatches(n, &rows, severalMatches)

@@ -68,7 +68,7 @@ func IndexOf(n *Join) *JoinIndex {
 // returned as a copy with Join.Where.
 func FilterInput(f *Filter) Node {
 	j, ok := f.Input.(*Join)
-	if !ok || f.Fades || (j.Kind != Inner && j.Kind != Cross) {
+	if !ok || f.Fades || j.Nearest.Rank != nil || (j.Kind != Inner && j.Kind != Cross) {
 		return f.Input
 	}
 

@@ -209,6 +209,8 @@ type Join struct {
 	NullSafe []bool
 	// Cond is the rest of the condition, over the left columns followed by the right. It may be nil.
 	Cond expr.Expr
+	// Nearest limits the matches of each left row. Kind is then Inner or Left.
+	Nearest Nearest
 
 	// NullAware is set for IN with SQL's three-valued logic. Only the last InKeys pairs of keys belong to the IN
 	// itself. The other pairs and Cond are the correlation. Anti (NOT IN) keeps a row only when the answer is
@@ -238,6 +240,16 @@ type Join struct {
 
 	// Where is the condition of the filter directly above. It is set only in the copies that FilterInput makes.
 	Where expr.Expr
+}
+
+// Nearest keeps the Count matches of a left row that have the smallest Rank, or the largest. Of equal ones, those win
+// that come first on the right side. A pair whose Rank is NULL does not match.
+//
+// Whether a right row matches thus depends on the other right rows, so no filter above the join may move to that side.
+type Nearest struct {
+	Rank    expr.Expr // over the same columns as Join.Cond; nil if the join keeps all matches
+	Count   int
+	Largest bool
 }
 
 // Param is a column of the left side of a join that the right side uses.

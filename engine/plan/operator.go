@@ -264,6 +264,10 @@ func (n *Join) describe(cols []string) Operator {
 		part("condition", "if", texts(cols, n.Cond)...),
 		part("values of the row", "for each", params...),
 		flag("as IN", n.NullAware))
+	if by := n.Nearest; by.Rank != nil {
+		direction := map[bool]string{false: " by smallest ", true: " by largest "}[by.Largest]
+		o.Parts = append(o.Parts, part("best matches", "keeping", fmt.Sprint(by.Count, direction, texts(cols, by.Rank)[0])))
+	}
 	if IsStreaming(n.Left) && IsStreaming(n.Right) { // the state holds only the columns that are read
 		o.Parts = append(o.Parts, storedColumnsPart(n.Read, cols))
 	}

@@ -131,7 +131,7 @@ func (n *Join) parts(p *parts) rule {
 	p.node(&n.Left, &n.Right)
 	p.list(&n.LeftKeys)
 	p.list(&n.RightKeys)
-	p.exprs(&n.Cond)
+	p.exprs(&n.Cond, &n.Nearest.Rank)
 	return n
 }
 

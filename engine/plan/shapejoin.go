@@ -16,7 +16,7 @@ func (n *Join) shape(d *derivation, in []property.Shape) property.Shape {
 
 	left := d.joinSide(in[0], n.LeftKeys, n.Kind == Right || n.Kind == Full)
 	right := d.joinSide(in[1], n.RightKeys, n.Kind == Left || n.Kind == Full || n.Kind == LeftSingle)
-	right.unique = right.unique || n.Kind == LeftSingle
+	right.unique = right.unique || n.Kind == LeftSingle || n.Nearest.Count == 1
 	if len(n.Params) > 0 { // the keys of the right side hold only among the matches of one row
 		left.unique = false
 	}

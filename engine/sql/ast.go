@@ -345,6 +345,16 @@ type Join struct {
 	Natural     bool
 	Using       []string
 	On          Expr
+	Nearest     *Nearest // nil for an ordinary join
+}
+
+// Nearest is {EXACT | APPROX} NEAREST [count] BY {DISTANCE | SIMILARITY} rank, which ends a join.
+type Nearest struct {
+	Pos
+	Approx     bool
+	Count      int
+	Similarity bool // the largest ranks win, instead of the smallest
+	Rank       Expr
 }
 
 // LateralView is input LATERAL VIEW [OUTER] f(args) table [AS c1, c2].

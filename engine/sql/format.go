@@ -373,6 +373,12 @@ func (w *writer) join(j *Join) {
 		w.names(j.Using)
 	}
 	w.clause(" ON ", j.On)
+
+	if n := j.Nearest; n != nil {
+		mode := map[bool]string{false: " EXACT", true: " APPROX"}[n.Approx]
+		by := map[bool]string{false: " BY DISTANCE ", true: " BY SIMILARITY "}[n.Similarity]
+		w.clause(mode+" NEAREST "+strconv.Itoa(n.Count)+by, n.Rank)
+	}
 }
 
 func (w *writer) lateralView(v *LateralView) {

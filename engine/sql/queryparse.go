@@ -346,7 +346,7 @@ func (p *parser) atAlias() bool {
 	}
 	// Other systems have ASOF JOIN. Reading ASOF as an alias would silently make it a plain join.
 	asOf := t.is("ASOF") && p.ahead(1).is("JOIN")
-	startsClause := inWordSet(clauseWords, t.val) || p.atWindowClause() || asOf
+	startsClause := inWordSet(clauseWords, t.val) || p.atWindowClause() || p.atNearest() || asOf
 	return t.kind == tWord && !startsClause
 }
 

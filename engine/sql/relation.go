@@ -3,6 +3,7 @@ package sql
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -42,8 +43,44 @@ func (p *parser) joins(left Relation) Relation {
 		case p.accept("USING"):
 			j.Using = p.names("a column name")
 		}
+		if p.atNearest() {
+			j.Nearest = p.nearest()
+		}
 		left = j
 	}
+}
+
+// MaxNearest is the most matches that NEAREST may ask for.
+const MaxNearest = 100_000
+
+// atNearest reports whether the clause NEAREST … BY begins here. None of its words is reserved.
+func (p *parser) atNearest() bool {
+	isBare := p.peek().is("NEAREST") && (p.ahead(1).is("BY") || p.ahead(2).is("BY") && p.ahead(1).kind == tNumber)
+	return isBare || (p.peek().isOneOf(" EXACT APPROX ") && p.ahead(1).is("NEAREST"))
+}
+
+func (p *parser) nearest() *Nearest {
+	n := &Nearest{Pos: p.peek().pos, Count: 1, Approx: p.accept("APPROX")}
+	if !n.Approx && !p.accept("EXACT") {
+		p.syntaxError(n.Pos, "NEAREST without EXACT", "write EXACT NEAREST 1 BY DISTANCE …")
+	}
+	p.expect("NEAREST")
+
+	if t := p.peek(); t.kind == tNumber {
+		p.i++
+		n.Count, _ = strconv.Atoi(t.val)
+		if n.Count < 1 || n.Count > MaxNearest {
+			p.syntaxError(t.pos, "NEAREST "+t.val, fmt.Sprintf("write a number of matches from 1 to %d (MaxNearest)", MaxNearest))
+		}
+	}
+
+	p.expect("BY")
+	n.Similarity = p.accept("SIMILARITY")
+	if !n.Similarity && !p.accept("DISTANCE") {
+		p.unexpected("DISTANCE or SIMILARITY")
+	}
+	n.Rank = p.expr()
+	return n
 }
 
 // joinKind parses the words before JOIN. It returns InnerJoin if there are none.

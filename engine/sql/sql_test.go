@@ -450,3 +450,20 @@ func TestHintsForTheFirstWord(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The locator parses parts of a query again, after the first pass has split the token >>.
+func TestGuardsBesideNestedTypes(t *testing.T) {
+	guards, err := Guards("SELECT 1 / v, CAST(a AS ARRAY<STRUCT<v: INT>>), b::ARRAY<ARRAY<ARRAY<INT>>>= c FROM t WHERE CAST(a AS ARRAY<ARRAY<INT>>) IS NULL")
+	if err != nil || len(guards) == 0 || !strings.Contains(guards[0].Condition, "v") {
+		t.Errorf("%v, %v", guards, err)
+	}
+}
+
+func TestNearestIsPrintedAsItParses(t *testing.T) {
+	const text = "SELECT * FROM a JOIN b EXACT NEAREST BY DISTANCE x - y LEFT JOIN c USING (k) APPROX NEAREST 3 BY SIMILARITY z"
+	q, err := ParseSelect(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	roundTrip(t, text, q)
+}

@@ -155,6 +155,9 @@ func (o *staticJoinOp) push(c *chunk) {
 	}
 	sel = o.p.dropFailed(&o.ctx, c, sel, &o.bad)
 	passed := o.testCondition(c)
+	if o.node.Nearest.Rank != nil {
+		passed = o.keepNearest(c, passed)
+	}
 	switch o.kind {
 	case plan.Semi, plan.Anti, plan.Mark:
 		o.exists(c, sel, passed)
@@ -256,30 +259,60 @@ func (o *staticJoinOp) testCondition(c *chunk) []bool {
 	}
 	b := o.pairBatch(c)
 	passed := make([]bool, b.Len)
-	o.testPairs(c, b, nil, passed)
+	o.evalPairs(c, o.cond, b, nil, func(holds *column.Column, i int32) { passed[i] = holds.I64[i] != 0 })
 	return passed
 }
 
-// testPairs evaluates the condition for the selected pairs, and sets their elements of passed.
-func (o *staticJoinOp) testPairs(c *chunk, pairs *column.Batch, sel []int32, passed []bool) {
+// keepNearest returns which pairs are the best matches of their rows. passed is the result of testCondition.
+func (o *staticJoinOp) keepNearest(c *chunk, passed []bool) []bool {
+	b := o.pairBatch(c)
+	best := make([]bool, b.Len)
+	pairs := filterSel(nil, b.Len, new([]int32), func(i int32) bool { return passed == nil || passed[i] })
+	if len(pairs) == 0 {
+		return best
+	}
+
+	by := &o.node.Nearest
+	ranks := column.New(by.Rank.Type(), b.Len)
+	ranks.AppendNulls(b.Len)
+	o.evalPairs(c, by.Rank, b, pairs, func(values *column.Column, i int32) { ranks.SetFrom(int(i), values, int(i)) })
+
+	for len(pairs) > 0 {
+		n := 1
+		for n < len(pairs) && o.fan.from[pairs[n]] == o.fan.from[pairs[0]] {
+			n++
+		}
+		for _, i := range batch.Nearest(by, ranks, pairs[:n]) {
+			best[i] = true
+		}
+		pairs = pairs[n:]
+	}
+	return best
+}
+
+// evalPairs evaluates e for the selected pairs, and calls use for each value that is not NULL. It refuses the rows whose
+// pairs fail.
+func (o *staticJoinOp) evalPairs(c *chunk, e expr.Expr, pairs *column.Batch, sel []int32, use func(values *column.Column, i int32)) {
 	o.condCtx.Reset()
-	cond := o.cond.Eval(&o.condCtx, pairs, sel)
+	values := e.Eval(&o.condCtx, pairs, sel)
 
 	if sel == nil {
 		sel = allRows(pairs.Len)
 	}
-	// Bisect if the values take too much memory, as the long strings of detailed polygons can.
-	if o.condCtx.Crowded() && o.right.Index != nil && len(sel) > 1 {
-		o.testPairs(c, pairs, sel[:len(sel)/2], passed)
-		o.testPairs(c, pairs, sel[len(sel)/2:], passed)
+	// Bisect if the values take too much memory, as the long strings of detailed polygons and lines can.
+	if o.condCtx.Crowded() && len(sel) > 1 && (o.right.Index != nil || o.p.features().Has(feature.NearestJoins)) {
+		o.evalPairs(c, e, pairs, sel[:len(sel)/2], use)
+		o.evalPairs(c, e, pairs, sel[len(sel)/2:], use)
 		return
 	}
 
 	for _, i := range sel {
-		passed[i] = !o.condCtx.Failed(i) && !cond.IsNull(int(i)) && cond.I64[i] != 0
+		if !o.condCtx.Failed(i) && !values.IsNull(int(i)) {
+			use(values, i)
+		}
 	}
-	for _, e := range o.condCtx.Errors {
-		o.p.refuse(c, int(o.fan.from[e.Row]), "expression", e.Err)
+	for _, failure := range o.condCtx.Errors {
+		o.p.refuse(c, int(o.fan.from[failure.Row]), "expression", failure.Err)
 	}
 }
 

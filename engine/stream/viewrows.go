@@ -103,11 +103,11 @@ func (w *rowWise) follow(n plan.Node) bool {
 		perRow := x.Kind != plan.Right && x.Kind != plan.Full
 		if plan.IsStreaming(table) {
 			rows, table = table, rows
-			perRow = x.Kind == plan.Inner || x.Kind == plan.Right
+			perRow = (x.Kind == plan.Inner || x.Kind == plan.Right) && x.Nearest.Rank == nil
 		}
 
-		static := !plan.IsStreaming(table) && !plan.Any(table, asksTime)
-		return perRow && static && !asksTime(x) && w.follow(rows)
+		static := !plan.IsStreaming(table) && !plan.Any(table, plan.AsksTime)
+		return perRow && static && !plan.AsksTime(x) && w.follow(rows)
 	}
 	return false
 }

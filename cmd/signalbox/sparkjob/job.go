@@ -195,6 +195,10 @@ func (j *Job) inspect(t *Table, st *sql.CreateStreamingTable) {
 				t.note(n.Name + "() is the time at which the job runs")
 				t.usesNow = true
 			}
+		case *sql.Join:
+			if n.Nearest != nil {
+				t.Skipped = "the job does not translate NEAREST"
+			}
 		case *sql.TableBody:
 			t.reads = append(t.reads, strings.ToLower(n.Name))
 		case *sql.Table:

@@ -99,8 +99,8 @@ func (t *tracer) traceSelection(node plan.Node) {
 	case *plan.Join:
 		t.traceExprs(n.Left, n.LeftKeys...)
 		t.traceExprs(n.Right, n.RightKeys...)
-		if n.Cond != nil {
-			plan.EachColumn(n.Cond, func(i int) { t.trace(joinInput(n, i)) })
+		for _, e := range []expr.Expr{n.Cond, n.Nearest.Rank} {
+			plan.EachColumn(e, func(i int) { t.trace(joinInput(n, i)) })
 		}
 	}
 }
