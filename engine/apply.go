@@ -290,24 +290,32 @@ func refusedBy(query, from string, x *stream.Refused) Refused {
 // a continuous query; beyond it the rows that would be joined go to $rejected.
 const MaxStaticRows = 10_000_000
 
-// static evaluates a part of a plan that reads only tables, such as the lookup side of a join.
-func (t queryTables) static(n plan.Node) (*column.Batch, error) {
-	opt := t.batchOptions()
-	opt.Strict = true
-	return batch.RunNode(n, t.rowsFor(n), opt)
-}
-
-// recomputer returns the function that evaluates the whole query of one table. The function caches the static sides of
-// joins from one call to the next.
-func (t queryTables) recomputer() func(plan.Node, func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
-	joins := &batch.JoinCache{Version: func(n plan.Node) (uint64, bool) {
+// evaluateIn sets the functions with which the pipeline of a query evaluates plans over tables. They cache the static
+// parts of the query and the static sides of its joins from one call to the next.
+func (t queryTables) evaluateIn(opt *stream.Options, query plan.Node) {
+	statics := &batch.StaticCache{
+		Root:     query,
+		IsStatic: func(table string) bool { return !t.cat.varies(&plan.Scan{Table: table}) },
+		Version:  func(n plan.Node) uint64 { return 31*t.staticVersion(n) + uint64(t.level) },
+	}
+	joins := &batch.JoinCache{Prepared: t.preparedSide, Version: func(n plan.Node) (uint64, bool) {
 		return t.staticVersion(n), !plan.Any(n, t.cat.varies)
 	}}
-	joins.Prepared = t.preparedSide
-	return func(n plan.Node, refused func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
+
+	opt.StaticVersion = t.staticVersion
+	opt.Prepared = t.preparedSide
+	opt.Static = func(n plan.Node) (*column.Batch, error) {
+		opt := t.batchOptions()
+		opt.Strict = true
+		opt.Statics = statics
+		return batch.RunNode(n, t.rowsFor(n), opt)
+	}
+	opt.Recompute = func(n plan.Node, work *int64, refused func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
 		opt := t.batchOptions()
 		opt.Refused = refused
 		opt.Joins = joins
+		opt.Statics = statics
+		opt.Work = work
 		return batch.RunNode(n, t.rowsFor(n), opt)
 	}
 }
@@ -321,7 +329,7 @@ func (c *catalog) varies(n plan.Node) bool {
 		r := c.find(n.Table)
 		return r == nil || r.Kind != ddl.KindStatic
 	}
-	return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime)
+	return plan.AsksTime(n)
 }
 
 // batchOptions returns the options for the parts of a continuous query that read only tables.

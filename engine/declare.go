@@ -115,12 +115,8 @@ func (e *Engine) compile(r *relation, write func(*codec.Writer)) (*stream.Pipeli
 
 // withTables adds to the options of a table's pipeline its access to the other tables.
 func (e *Engine) withTables(opt stream.Options, r *relation) stream.Options {
-	tables := e.tablesOf(r)
-	opt.Static = tables.static
-	opt.StaticVersion = tables.staticVersion
-	opt.Recompute = tables.recomputer()
+	e.tablesOf(r).evaluateIn(&opt, r.Query.Root)
 	opt.Rows = e.currentRowsOf
-	opt.Prepared = tables.preparedSide
 	return opt
 }
 

@@ -39,11 +39,8 @@ func (h ruleHost) Version(n plan.Node) uint64 { return h.e.tablesOf(nil).staticV
 
 func (h ruleHost) Compile(label string, q *plan.Query) (*stream.Pipeline, error) {
 	opt := h.e.streamOptions(&relation{Relation: &ddl.Relation{Name: label}})
-	tables := h.e.tablesOf(nil)
-	opt.Static = tables.static
-	opt.StaticVersion = tables.staticVersion
+	h.e.tablesOf(nil).evaluateIn(&opt, q.Root)
 	opt.ListFrom = true
-	opt.Prepared = tables.preparedSide
 	opt.OmitIDs = true
 	return stream.Compile(q, opt)
 }

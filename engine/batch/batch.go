@@ -5,7 +5,7 @@
 //
 // Results match Spark's, and the same input gives the same rows in the same order. A query that exceeds its memory
 // limits fails with an error. The package does not know where rows come from, reads no clock, and keeps no state
-// between runs except in the caller's JoinCache.
+// between runs except in the caller's caches.
 package batch
 
 import (
@@ -50,6 +50,11 @@ type Options struct {
 	NoJoinIndexes bool
 	// Joins keeps join indexes between the runs of a plan that is run repeatedly. It may be nil.
 	Joins *JoinCache
+	// Statics keeps what such a plan computes from static tables alone. It may be nil.
+	Statics *StaticCache
+	// Work, unless it is nil, is raised by an estimate in nanoseconds for the rows that the operators read. It leaves
+	// out what Statics can keep, so it depends only on the plan and the tables.
+	Work *int64
 }
 
 // Source returns the batches of a scan. Columns that are not in scan.Columns may be nil.
@@ -94,7 +99,12 @@ type run struct {
 func (x *run) node(n plan.Node) *column.Batch {
 	x.guard.checkInterrupt()
 	before := x.guard.bytes
-	out := x.operator(n)
+	var out *column.Batch
+	if p := x.opt.Statics.part(n); p != nil {
+		out = x.static(n, p)
+	} else {
+		out = x.operator(n)
+	}
 	x.checkRowLimit(out.Len)
 
 	switch n.(type) {
@@ -135,7 +145,15 @@ func (x *run) operator(n plan.Node) *column.Batch {
 	if len(ins) != 1 {
 		panic(stop{fmt.Errorf("batch: operator %T is not supported", n)})
 	}
-	return x.unary(n, x.node(ins[0]))
+
+	in := x.node(ins[0])
+	switch n.(type) {
+	case *plan.Filter, *plan.Project:
+		x.addWork(in.Len, workToScan)
+	default:
+		x.addWork(in.Len, workToGroup)
+	}
+	return x.unary(n, in)
 }
 
 // unary applies an operator with a single input to the rows of that input.

@@ -137,6 +137,7 @@ func (j *joiner) joinLeft(last bool) *column.Batch {
 	j.hitLeft = make([]bool, j.left.Len)
 	j.unknown = make([]bool, j.left.Len)
 	j.pairs = j.pairs[:0]
+	j.x.addWork(j.left.Len, workToGroup)
 
 	switch {
 	case !j.n.NullAware:
@@ -240,6 +241,7 @@ func (j *joiner) flush() {
 	pairs := j.pending
 	j.pending = nil
 	j.x.guard.checkInterrupt()
+	j.x.addWork(len(pairs), workToGroup)
 
 	if j.n.Cond != nil && len(pairs) > 0 {
 		b := j.combine(pairs)

@@ -59,7 +59,7 @@ func (n *Aggregate) AddsUp() bool {
 // rowSource returns the first node at or below n that is neither a filter nor a projection. It returns nil if a node
 // on the way, including that one, uses now().
 func rowSource(n Node) Node {
-	for !slices.ContainsFunc(slices.Collect(Exprs(n)), expr.AsksTime) {
+	for !AsksTime(n) {
 		switch x := n.(type) {
 		case *Filter:
 			n = x.Input
@@ -107,3 +107,6 @@ func holdsForOldReading(e expr.Expr) bool {
 	}))
 	return err == nil && !d.Null && d.I != 0
 }
+
+// AsksTime reports whether an expression of the node itself reads now().
+func AsksTime(n Node) bool { return slices.ContainsFunc(slices.Collect(Exprs(n)), expr.AsksTime) }

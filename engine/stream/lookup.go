@@ -3,6 +3,7 @@ package stream
 import (
 	"slices"
 
+	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/plan/joinside"
@@ -28,8 +29,7 @@ type lookup struct {
 }
 
 func newLookup(p *Pipeline, spec joinside.Spec) *lookup {
-	asksTime := func(n plan.Node) bool { return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime) }
-	return &lookup{p: p, spec: spec, asksTime: plan.Any(spec.Node, asksTime) || slices.ContainsFunc(spec.Exprs(), expr.AsksTime)}
+	return &lookup{p: p, spec: spec, asksTime: plan.Any(spec.Node, plan.AsksTime) || slices.ContainsFunc(spec.Exprs(), expr.AsksTime)}
 }
 
 // refresh replaces the side if the tables, the features or the time that it reads have changed. It prefers a side that
@@ -43,11 +43,22 @@ func (l *lookup) refresh() {
 	corrected := features.Has(feature.CorrectedFunctions)
 	sameFeatures := indexed == l.indexed && costlyKeys == l.costlyKeys && corrected == l.corrected
 	isStale := l.asksTime && l.builtAt != l.p.now && features.Has(feature.ClockedJoins)
-	if l.Side != nil && version == l.version && sameFeatures && !isStale {
+	isCurrent := l.Side != nil && version == l.version && sameFeatures
+	if isCurrent && !isStale {
 		return
 	}
 
 	l.builtAt = l.p.now
+	run := opt.Static
+	if isCurrent && !slices.ContainsFunc(l.spec.Exprs(), expr.AsksTime) {
+		// The engine returns the same batch for as long as the time selects the same rows, as within a service day.
+		rows, err := run(l.spec.Node)
+		if err == nil && rows == l.Rows {
+			return
+		}
+		run = func(plan.Node) (*column.Batch, error) { return rows, err }
+	}
+
 	l.version = version
 	l.indexed = indexed
 	l.costlyKeys = costlyKeys
@@ -58,6 +69,6 @@ func (l *lookup) refresh() {
 		l.Side = opt.Prepared(l.spec)
 	}
 	if l.Side == nil {
-		l.Side = joinside.Build(l.spec, features, opt.Static)
+		l.Side = joinside.Build(l.spec, features, run)
 	}
 }

@@ -59,7 +59,7 @@ func compileQuery(t *testing.T, text string, mode plan.Mode) *Pipeline {
 	p, err := Compile(q, Options{
 		Level: feature.NewestLevel, Strict: true, MaxKeys: 1000, MaxStateBytes: 1 << 20, MaxClosedBytes: 1 << 20,
 		MaxCost: 1 << 40, Static: static, StaticVersion: func(plan.Node) uint64 { return 1 },
-		Recompute: func(n plan.Node, _ func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
+		Recompute: func(n plan.Node, _ *int64, _ func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
 			return static(n)
 		},
 	})

@@ -255,6 +255,6 @@ type Options struct {
 	Prepared func(joinside.Spec) *joinside.Side
 	// Rows returns the current rows of a streaming table.
 	Rows func(table string) (*column.Batch, []RowID, error)
-	// Recompute evaluates a whole query over tables; it leaves out rows that fail.
-	Recompute func(n plan.Node, refused func(b *column.Batch, row int, err *expr.Error)) (*column.Batch, error)
+	// Recompute evaluates a whole query over tables; it leaves out rows that fail. See batch.Options for work.
+	Recompute func(n plan.Node, work *int64, refused func(b *column.Batch, row int, err *expr.Error)) (*column.Batch, error)
 }

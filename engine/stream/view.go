@@ -7,6 +7,7 @@ import (
 	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/internal/feature"
 )
 
 // recomputeOp maintains a view: a query over rows that change, which no incremental operator can run. Whenever an input
@@ -117,7 +118,8 @@ func (b *builder) recompute(n *plan.Recompute, next operator) (flow, error) {
 // leavesOf builds operators for the streaming parts of a plan. It returns the plan with the rows of a leaf in place of
 // each part, and stores the first error in *err.
 func (b *builder) leavesOf(n plan.Node, o *recomputeOp, err *error) plan.Node {
-	if _, table := n.(*plan.Scan); *err != nil || table {
+	// A part without a stream is not copied, because the engine caches its rows by its address.
+	if _, table := n.(*plan.Scan); *err != nil || table || !plan.IsStreaming(n) {
 		return n
 	}
 	if !plan.LiveRows(n) {
@@ -207,7 +209,11 @@ func (o *recomputeOp) endPass() {
 		o.credit -= int64(l.rows.Rows.Len)
 	}
 
-	rows := o.compute(o.node)
+	var nanos int64
+	rows := o.compute(o.node, &nanos)
+	if o.p.features().Has(feature.ChargedReads) {
+		o.credit -= nanos / 1000
+	}
 	o.changed = false
 	for _, l := range o.leaves {
 		l.rows.Rows = nil
@@ -234,10 +240,10 @@ func (o *recomputeOp) emit(rows *column.Batch, scope []RowID) {
 }
 
 // compute runs a plan, and returns nil if it fails as a whole. Rows that fail are left out. The first error is
-// reported, unless the last computation had the same.
-func (o *recomputeOp) compute(node plan.Node) *column.Batch {
+// reported, unless the last computation had the same. See batch.Options for work.
+func (o *recomputeOp) compute(node plan.Node, work *int64) *column.Batch {
 	firstError := ""
-	rows, err := o.p.opt.Recompute(node, func(b *column.Batch, row int, err *expr.Error) {
+	rows, err := o.p.opt.Recompute(node, work, func(b *column.Batch, row int, err *expr.Error) {
 		if firstError == "" {
 			firstError = err.Error()
 			if firstError != o.lastError {

@@ -78,12 +78,10 @@ func (w *rowWise) withRows(n plan.Node) plan.Node {
 	if n == plan.Node(w.source) {
 		return w.rows
 	}
+	if !plan.IsStreaming(n) { // see leavesOf
+		return n
+	}
 	return plan.Rebuilt(n, w.withRows, func(e expr.Expr) expr.Expr { return e })
-}
-
-// asksTime reports whether an expression of the node reads now().
-func asksTime(n plan.Node) bool {
-	return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime)
 }
 
 // follow finds the source and the cutoff, and reports whether each row of n depends on one row of the source.
@@ -93,7 +91,7 @@ func (w *rowWise) follow(n plan.Node) bool {
 		w.source = x
 		return x.Live
 	case *plan.Project:
-		return !asksTime(x) && w.follow(x.Input)
+		return !plan.AsksTime(x) && w.follow(x.Input)
 	case *plan.Filter:
 		unsupported := func(e expr.Expr) bool { return expr.AsksTime(e) && !w.takeCutoff(x.Input, e) }
 		return w.follow(x.Input) && !slices.ContainsFunc(plan.SplitAnd(x.Cond), unsupported)
@@ -258,7 +256,7 @@ func (o *recomputeOp) updateKeys(changed *rowList) {
 	o.noteTimes(w.rows.Rows)
 
 	reported := o.lastError
-	rows := o.compute(w.node)
+	rows := o.compute(w.node, nil)
 	w.rows.Rows = nil
 	o.lastError = cmp.Or(o.lastError, reported) // the row that failed may still be there
 
