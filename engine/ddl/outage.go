@@ -39,6 +39,10 @@ func (c *Catalog) assessOutage(r *Relation, pipe *stream.Pipeline, features feat
 
 	if why := pipe.OutageRisk(); why != "" {
 		r.Outage = "a network outage can change its rows: " + why + "; signalbox refresh " + r.Name + " repairs them"
+		if features.Has(feature.DefaultRepairs) && !plan.Has[*plan.Limit](r.Query.Root) {
+			r.Outage = "after a network outage its rows are incomplete until they are repaired: " + why +
+				"; the repair starts by itself, unless allowed_lateness or late_data 'report' has closed them"
+		}
 		return r.Outage
 	}
 	if stalledBy != "" {
