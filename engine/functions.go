@@ -9,10 +9,10 @@ import (
 	"signalbox/internal/feature"
 )
 
-// ExpandFunctions is ddl.Catalog.ExpandFunctions over the current declarations, for callers that analyse a query
+// Expand is ddl.Catalog.Expand over the current declarations, for callers that analyse a query
 // themselves.
-func (e *Engine) ExpandFunctions(q *sql.Query) (expanded *sql.Query, locate func(error) error, err error) {
-	return e.cat.ExpandFunctions(q, e.cat.Catalog)
+func (e *Engine) Expand(q *sql.Query) (expanded *sql.Query, locate func(error) error, err error) {
+	return e.cat.Expand(q, e.cat.Catalog)
 }
 
 // isFunction reports whether a lower-case name is that of a declared function.

@@ -358,3 +358,41 @@ func TestAColumnDoesNotTakeTheNameOfAParameterUnnoticed(t *testing.T) {
 		}
 	}
 }
+
+func TestAFunctionWorksWhereverItsValueWould(t *testing.T) {
+	e := withTariff(t,
+		"CREATE FUNCTION price(s STRING) RETURN SELECT cents FROM tariff WHERE site = s",
+		"CREATE FUNCTION checksum(frame STRING, variant STRING) RETURN crc(unhex(frame), variant)",
+		"CREATE FUNCTION part(t TIMESTAMP, field STRING) RETURN date_part(field, t) + 0",
+		"CREATE FUNCTION quantile(cents DOUBLE) RETURN SELECT percentile(t.cents, quantile.cents) FROM tariff t",
+		"CREATE FUNCTION due(t TIMESTAMP, grace INTERVAL DAY TO SECOND) RETURN t + grace",
+		"CREATE FUNCTION lat(p ARRAY<STRUCT<lat: INT, lon: INT>>) RETURN p[0].lat")
+
+	const from = " FROM VALUES ('farm', 6), ('mill', 6), ('mill', 2), ('shed', 1) AS t(s, v) "
+	checkAnswers(t, e, map[string]string{
+		"SELECT price(s), count(*)" + from + "GROUP BY price(s) ORDER BY price(s)":      "NULL,1;2,2;3,1",
+		"SELECT s, sum(v) DIV price(s)" + from + "GROUP BY s ORDER BY s":                "farm,2;mill,4;shed,NULL",
+		"SELECT s" + from + "ORDER BY price(s), v":                                      "shed;mill;mill;farm",
+		"SELECT DISTINCT s" + from + "ORDER BY price(s)":                                "shed;mill;farm",
+		"SELECT DISTINCT price(s)" + from + "ORDER BY price(s) DESC":                    "3;2;NULL",
+		"SELECT s, site" + from + "LEFT JOIN tariff ON cents > price(s) ORDER BY s, v":  "farm,NULL;mill,farm;mill,farm;shed,NULL",
+		"SELECT price(s)" + from + "GROUP BY v":                                         "!MISSING_AGGREGATION",
+		"SELECT checksum('313233343536373839', 'CRC-16/MODBUS'), quantile(0.5)":         "19255,2.5",
+		"SELECT part(TIMESTAMP '2026-03-02 08:15:00Z', 'minute')":                       "15",
+		"SELECT part(now(), s)" + from:                                                  "!must be a constant",
+		"SELECT due(now(), '5 minutes')":                                                "!the argument grace of due is '5 minutes'",
+		"SELECT lat(array(struct(1 AS lon, 2 AS lat)))":                                 "!has the field `lon` at another position",
+		"SELECT lat(array(struct(1, 2))), lat(array(struct(3 AS lat, 4 AS longitude)))": "1,3",
+	})
+
+	for declaration, want := range map[string]string{
+		"f(n INT DEFAULT 'many') RETURN n":                                   "the DEFAULT of n is 'many'",
+		"f(a INT, b INT) RETURNS STRUCT<a: INT, b: INT> RETURN struct(b, a)": "the result of f has the field `b`",
+		"f(frame BINARY) RETURN crc(frame, 'CRC-99')":                        "CRC_VARIANT",
+		"f(field STRING) RETURN date_part(field, nothing)":                   "`nothing` is no parameter",
+	} {
+		if err := e.Execute("CREATE FUNCTION " + declaration); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", declaration, err, want)
+		}
+	}
+}

@@ -173,7 +173,7 @@ func planText(text string, d Dialect, c queryCatalog, now int64) (*plan.Query, e
 	if err != nil {
 		return nil, err
 	}
-	q, locate, err := c.cat.ExpandFunctions(q, c)
+	q, locate, err := c.cat.Expand(q, c)
 	if err != nil {
 		return nil, err
 	}

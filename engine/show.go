@@ -57,8 +57,8 @@ func (e *Engine) declarations(caller Restriction) *column.Batch {
 	return b
 }
 
-// tableKinds is the SQL condition that selects the user's streams and tables in DeclarationsTable.
-const tableKinds = "kind IN ('stream', 'static', 'streaming') AND instr(name, '$') = 0"
+// tableKinds is the SQL condition that selects the user's streams, tables and views in DeclarationsTable.
+const tableKinds = "kind IN ('stream', 'static', 'streaming', 'view') AND instr(name, '$') = 0"
 
 // asSelect translates SHOW TABLES, SHOW FUNCTIONS, SHOW CREATE TABLE t, DESCRIBE t and EXPLAIN SELECT … into the SELECT
 // that answers them. It rejects other SHOW statements and statements that write, and returns any other text unchanged.
@@ -78,13 +78,15 @@ func asSelect(text string, c queryCatalog) (string, error) {
 		}
 	}
 
-	if rest, ok := is("SHOW CREATE TABLE"); ok {
-		t, err := c.described(rest)
-		if err != nil {
-			return "", err
+	for _, start := range []string{"SHOW CREATE TABLE", "SHOW CREATE VIEW"} {
+		if rest, ok := is(start); ok {
+			t, err := c.described(rest)
+			if err != nil {
+				return "", err
+			}
+			return "SELECT text AS createtab_stmt FROM `$declarations` WHERE " + tableKinds +
+				" AND lower(name) = " + quoted(strings.ToLower(t.name)), nil
 		}
-		return "SELECT text AS createtab_stmt FROM `$declarations` WHERE " + tableKinds +
-			" AND lower(name) = " + quoted(strings.ToLower(t.name)), nil
 	}
 
 	if rest, ok := is("SHOW TABLES"); ok && rest == "" {
@@ -127,7 +129,7 @@ func asSelect(text string, c queryCatalog) (string, error) {
 	return text, nil
 }
 
-// described finds the table that a statement names. It also finds a stream whose readings are not kept and so cannot be
+// described finds the table or view that a statement names. It also finds a stream whose readings are not kept and so cannot be
 // queried.
 func (c queryCatalog) described(name string) (*table, error) {
 	from, err := sql.ParseRelation(name)
@@ -139,6 +141,13 @@ func (c queryCatalog) described(name string) (*table, error) {
 		return nil, ddl.Errorf(sql.Pos{Line: 1, Col: 1}, "PARSE_SYNTAX_ERROR", "%s is not the name of a table", name)
 	}
 
+	if c.cat.View(strings.ToLower(t.Name)) != nil {
+		p, err := planText("SELECT * FROM "+sql.QuoteName(t.Name), Dialect{}, c, 0)
+		if err != nil {
+			return nil, err
+		}
+		return &table{name: t.Name, schema: p.Root.Schema()}, nil
+	}
 	if x := c.find(t.Name); x != nil && (x.refuse == nil || c.cat.find(t.Name) != nil) {
 		return x, nil
 	}
@@ -153,7 +162,7 @@ func (c queryCatalog) explained(text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	q, locate, err := c.cat.ExpandFunctions(q, c.cat.Catalog)
+	q, locate, err := c.cat.Expand(q, c.cat.Catalog)
 	if err != nil {
 		return "", err
 	}

@@ -281,6 +281,7 @@ var kindWords = map[ddl.Kind]string{
 	ddl.KindAgentConfig: "agent config",
 	ddl.KindScope:       "scope",
 	ddl.KindFunction:    "function",
+	ddl.KindView:        "view",
 }
 
 // newRules counts the leading steps that add alert rules of one group without a warning. printPlan shows them as one

@@ -125,7 +125,7 @@ func loadForExplain(ctx context.Context, eng *engine.Engine, node *admin.Client,
 		return nil, folder.Declare(eng, paths)
 	}
 	running, err := node.Query(ctx, "SELECT name, text, coalesce(suspended, '') FROM `"+engine.DeclarationsTable+"` "+
-		"WHERE kind IN ('stream', 'static', 'streaming', 'function') AND declared_by <> '"+ddl.SystemSet+"'")
+		"WHERE kind IN ('stream', 'static', 'streaming', 'function', 'view') AND declared_by <> '"+ddl.SystemSet+"'")
 	if err != nil {
 		return nil, err
 	}

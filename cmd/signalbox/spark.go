@@ -85,10 +85,10 @@ func sparkCommand() *cobra.Command {
 	})
 }
 
-// sparkJob builds a job from the streams and tables that the cluster runs. Declared functions are expanded in their
-// SQL.
+// sparkJob builds a job from the streams and tables that the cluster runs. Declared functions and views are expanded
+// in their SQL.
 func sparkJob(ctx context.Context, core *admin.Client) (*sparkjob.Job, error) {
-	functions, err := core.Query(ctx, "SELECT name FROM `"+engine.DeclarationsTable+"` WHERE kind = 'function'")
+	functions, err := core.Query(ctx, "SELECT name FROM `"+engine.DeclarationsTable+"` WHERE kind IN ('function', 'view')")
 	if err != nil {
 		return nil, err
 	}

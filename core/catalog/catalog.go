@@ -370,7 +370,7 @@ func (c *Catalog) describeEffects(ctx context.Context, p *engine.Plan, b *backfi
 // checkPlan runs the checks that the engine cannot make: of agent configurations, dashboards, sources, endpoints and
 // receivers.
 func (c *Catalog) checkPlan(p *engine.Plan) error {
-	return errors.Join(checkFleet(p), checkPageFunctions(p), c.checkSources(p), c.checkEndpoints(p), c.checkPayloads(p),
+	return errors.Join(checkFleet(p), checkPageUses(p), c.checkSources(p), c.checkEndpoints(p), c.checkPayloads(p),
 		c.checkMatches(p))
 }
 

@@ -10,6 +10,7 @@ import (
 	"signalbox/core/web/page"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
+	"signalbox/engine/sql"
 	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 	"signalbox/internal/yamlfile"
@@ -115,9 +116,13 @@ func (c *Catalog) checkDocumentLevel(docs []ddl.Document) error {
 			return errcode.Errorf(errcode.Conflict, "the agent config %s has reduce.late, which needs feature "+
 				"level %d: finish the upgrade of all nodes", d.Name, feature.LateSamples.Level())
 		}
-		if !features.Has(feature.Functions) && fleet.DeclaresFunctions(d) {
+		if !features.Has(feature.Functions) && fleet.Declares[*sql.CreateFunction](d) {
 			return errcode.Errorf(errcode.Conflict, "the agent config %s declares a function, which needs feature "+
 				"level %d: finish the upgrade of all nodes", d.Name, feature.Functions.Level())
+		}
+		if !features.Has(feature.Views) && fleet.Declares[*sql.CreateView](d) {
+			return errcode.Errorf(errcode.Conflict, "the agent config %s declares a view, which needs feature "+
+				"level %d: finish the upgrade of all nodes", d.Name, feature.Views.Level())
 		}
 
 		if d.Kind == ddl.KindReceiver && !features.Has(feature.ReceiverPayloads) && notify.ShapesOutput(d) {

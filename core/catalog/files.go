@@ -208,7 +208,7 @@ func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 		planDestinations(p)
 		p.WarnOfCostlyJoins()
 		p.WarnOfClockTraps()
-		err = errors.Join(checkFleet(p), checkPageFunctions(p), new(Catalog).checkPayloads(p))
+		err = errors.Join(checkFleet(p), checkPageUses(p), new(Catalog).checkPayloads(p))
 	}
 	return p, err
 }

@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"signalbox/core/web/dashboard"
@@ -11,52 +13,51 @@ import (
 	"signalbox/internal/errcode"
 )
 
-// checkPageFunctions marks the dashboards that call an edited function as changed, and refuses to drop a function that
-// a dashboard calls.
-func checkPageFunctions(p *engine.Plan) error {
-	effects := map[string]ddl.Effect{}
+// checkPageUses marks the dashboards that use an edited function or view as changed, and refuses to drop one that a
+// dashboard uses.
+func checkPageUses(p *engine.Plan) error {
+	effects := map[ddl.Use]ddl.Effect{}
 	for _, s := range p.Steps {
-		if s.Kind == ddl.KindFunction {
-			effects[s.Name] = s.Effect
+		if s.Kind == ddl.KindFunction || s.Kind == ddl.KindView {
+			effects[ddl.Use{Kind: s.Kind, Name: s.Name}] = s.Effect
 		}
 	}
 	if len(effects) == 0 {
 		return nil
 	}
 
+	verbs := map[ddl.Kind]string{ddl.KindFunction: "calls", ddl.KindView: "reads"}
 	var errs []error
 	for _, d := range p.Next.Documents {
-		for _, name := range functionsOfPage(d, p.Was) {
-			if effects[name] == ddl.Changed && slices.Contains(functionsOfPage(d, p.Next), name) {
+		for _, u := range usesOfPage(d, p.Was.Uses) {
+			if effects[u] == ddl.Changed && slices.Contains(usesOfPage(d, p.Next.Uses), u) {
 				s := p.Step(d.Kind, d.Name)
 				if s.Effect == ddl.Unchanged {
 					s.Effect = ddl.Changed
 				}
-				s.Because("calls the function " + name)
+				s.Because(fmt.Sprintf("%s the %s %s", verbs[u.Kind], u.Kind, u.Name))
 			}
 		}
 
-		// Only a direct call counts here: the engine refuses a function that calls a dropped one.
-		for _, q := range queriesOfPage(d) {
-			sql.Walk(q, func(n sql.Node) bool {
-				if c, ok := n.(*sql.Call); ok && effects[c.Name] == ddl.IsDropped {
-					errs = append(errs, errcode.Errorf(errcode.Conflict, "the page %s calls the function %s, which this change drops; "+
-						"change the page in the same step, or keep the function", d.Name, c.Name))
-					delete(effects, c.Name) // report each function once
-				}
-				return true
-			})
+		// Only a direct use counts here: the engine refuses a declaration that uses a dropped one.
+		for _, u := range usesOfPage(d, p.Was.DirectUses) {
+			becomesTable := u.Kind == ddl.KindView && p.Next.Find(u.Name) != nil
+			if effects[u] == ddl.IsDropped && !becomesTable {
+				errs = append(errs, errcode.Errorf(errcode.Conflict, "the page %s %s the %s %s, which this change drops; "+
+					"change the page in the same step, or keep the %[3]s", d.Name, verbs[u.Kind], u.Kind, u.Name))
+				delete(effects, u) // report each once
+			}
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func functionsOfPage(d ddl.Document, c *ddl.Catalog) (names []string) {
+func usesOfPage(d ddl.Document, usesOf func(sql.Node) []ddl.Use) (uses []ddl.Use) {
 	for _, q := range queriesOfPage(d) {
-		names = append(names, c.FunctionsCalled(q)...)
+		uses = append(uses, usesOf(q)...)
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	slices.SortFunc(uses, func(a, b ddl.Use) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind)) })
+	return slices.Compact(uses)
 }
 
 // queriesOfPage returns the queries of a dashboard that parse, with a placeholder value for each variable.

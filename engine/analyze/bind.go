@@ -126,7 +126,11 @@ func (b *binder) checkNull(e *sql.Binary) {
 
 func (b *binder) cast(e *sql.Cast) expr.Expr {
 	x := b.bind(e.X)
-	return checked(e.Pos)(expr.Cast(x, e.Type.Type, e.Try))
+	cast := checked(e.Pos)(expr.Cast(x, e.Type.Type, e.Try))
+	if e.Of != "" {
+		checkConversion(e, x, cast)
+	}
+	return cast
 }
 
 func (b *binder) caseWhen(e *sql.Case) expr.Expr {
@@ -187,6 +191,14 @@ func (g *grouping) key(e sql.Expr) (expr.Expr, bool) {
 	}
 
 	text, known := g.subs[e]
+	if !known && len(g.subs) > 0 && g.input.a.declared().Has(feature.FunctionsAnywhere) {
+		for key, bound := range g.subs { // unordered: the smallest text wins
+			if sameSubquery(key, e) && (!known || bound < text) {
+				g.input.a.require(feature.FunctionsAnywhere, e.Position(), "selecting a sub-query of GROUP BY")
+				text, known = bound, true
+			}
+		}
+	}
 	if !known {
 		if g.isLongerThanKeys(e) || hasSubquery(e) {
 			return nil, false

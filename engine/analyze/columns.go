@@ -132,6 +132,9 @@ func (b *binder) inOuter(e *sql.Ident) (expr.Expr, bool) {
 		return nil, false
 	}
 	x, ok := out.inRel(e)
+	if !ok && out.group != nil {
+		out.group.refuseUngrouped(e)
+	}
 	b.correlated = b.correlated || ok
 	return x, ok
 }
@@ -195,6 +198,9 @@ func (o *outerRow) find(e *sql.Ident) (expr.Expr, bool) {
 	}
 	found, used := o.around.rel.lookup(e.Parts)
 	if len(found) == 0 {
+		if o.around.group != nil {
+			o.around.group.refuseUngrouped(e)
+		}
 		return nil, false
 	}
 	if len(found) > 1 {

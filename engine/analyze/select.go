@@ -2,6 +2,7 @@ package analyze
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -235,6 +236,8 @@ func (s *selection) sortAbove(out *rel, items []item) *rel {
 	for _, o := range s.orderItems(items) {
 		if _, position := ordinal(o.Expr); position {
 			// ORDER BY 3 is a position, even if an item is the constant 3.
+		} else if i := slices.IndexFunc(s.items, func(it sql.SelectItem) bool { return sameSubquery(it.Expr, o.Expr) }); i >= 0 {
+			o.Expr = &ordinalRef{Ident: &sql.Ident{Pos: o.Pos, Parts: []string{items[i].name}}, at: i}
 		} else if x, err := s.b.try(o.Expr); err == nil {
 			for i, it := range items {
 				if it.expr.String() == x.String() {
@@ -246,7 +249,7 @@ func (s *selection) sortAbove(out *rel, items []item) *rel {
 		keys = append(keys, over.sortKeys([]sql.SortItem{o}, out.column, out.width())...)
 	}
 
-	n := &plan.Sort{Input: out.node, Keys: keys}
+	n := &plan.Sort{Input: over.rel.node, Keys: keys}
 	s.a.mark(n, s.order[0].Pos)
-	return out.over(n)
+	return over.rel.over(n)
 }

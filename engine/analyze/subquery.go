@@ -261,14 +261,9 @@ func (b *binder) scalarSubquery(e *sql.ScalarSubquery) expr.Expr {
 		return sel.GroupBy == nil && !sel.Distinct && !selects(sel, computedBelow)
 	})
 	correlated := in.sel != nil || len(in.params) > 0
-	if correlated && (b.clause == "ON" || b.clause == "ORDER BY") {
-		panic(fail(e.Pos, "UNSUPPORTED_SUBQUERY_EXPRESSION_CATEGORY.UNSUPPORTED_CORRELATED_SCALAR_SUBQUERY", "0A000",
-			"a scalar sub-query in %s may not use columns of the outer query; compute it in the select list of a sub-query in FROM",
-			b.clause))
-	}
-	if correlated && b.group != nil && b.clause == "the select list" {
-		panic(fail(e.Pos, "SCALAR_SUBQUERY_IS_IN_GROUP_BY_OR_AGGREGATE_FUNCTION", "0A000",
-			"a correlated sub-query is selected with aggregates: group by it, or put it inside an aggregate"))
+	isGroupedItem := b.group != nil && b.clause == "the select list"
+	if correlated && (b.clause == "ON" || b.clause == "ORDER BY" || isGroupedItem) {
+		b.a.require(feature.FunctionsAnywhere, e.Pos, "a sub-query with columns of the outer query in "+b.clause)
 	}
 
 	if in.sel != nil {

@@ -64,6 +64,12 @@ func hasSubquery(e sql.Expr) bool {
 	return found
 }
 
+// sameSubquery reports whether two expressions with a sub-query are written alike. Their bound forms would differ, because
+// each binding joins the sub-query again.
+func sameSubquery(a, b sql.Expr) bool {
+	return hasSubquery(a) && hasSubquery(b) && sql.Same(sql.Format(a), sql.Format(b))
+}
+
 // conjuncts splits a AND b AND c.
 func conjuncts(e sql.Expr) []sql.Expr {
 	if b, ok := e.(*sql.Binary); ok && b.Op == "and" {

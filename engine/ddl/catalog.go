@@ -29,6 +29,7 @@ const (
 	KindAgentConfig Kind = "agent config" // from feature level 3
 	KindScope       Kind = "scope"        // from feature level 6
 	KindFunction    Kind = "function"     // from feature level 9; declared in SQL
+	KindView        Kind = "view"         // from feature level 10; declared in SQL
 	// KindBuiltIn marks that Signalbox has applied one of its own declarations. Users do not declare this kind.
 	KindBuiltIn Kind = "built-in"
 )

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ var dropKinds = map[sql.DropKind]Kind{
 	sql.DropAgentConfig:    KindAgentConfig,
 	sql.DropScope:          KindScope,
 	sql.DropFunction:       KindFunction,
+	sql.DropView:           KindView,
 }
 
 // id returns the item.id of the declaration that the statement drops.
@@ -38,12 +40,14 @@ func (p *planner) planDrops() {
 	all := slices.Concat(relations, rules, documents)
 	for _, d := range p.drops {
 		p.checkLevel(d.kind)
-		i := slices.IndexFunc(all, func(x item) bool { return x.id == d.id() })
+		i := slices.IndexFunc(all, func(x item) bool {
+			return x.id == d.id() || (x.kind.isTableOrView() && d.kind.isTableOrView() && strings.EqualFold(x.name, d.Name))
+		})
 		switch {
 		case i < 0:
 			p.dropSteps = append(p.dropSteps, Step{Kind: d.kind, Name: d.Name, Effect: IsAbsent})
 		case all[i].kind != d.kind:
-			word := relationKeywords[all[i].kind]
+			word := cmp.Or(relationKeywords[all[i].kind], "VIEW")
 			p.addMistakes(d.file, Errorf(d.Pos, "WRONG_COMMAND_FOR_OBJECT_TYPE", "%s is a %s; write DROP %s %s",
 				all[i].name, strings.ToLower(word), word, sql.QuoteName(all[i].name)))
 		default:

@@ -19,7 +19,13 @@ import (
 
 // Function returns a declared function by its lower-case name, or nil.
 func (c *Catalog) Function(name string) *sql.CreateFunction {
-	i, found := slices.BinarySearchFunc(c.Documents, Document{Kind: KindFunction, Name: name}, compareDocuments)
+	f, _ := c.statementOf(KindFunction, name).(*sql.CreateFunction)
+	return f
+}
+
+// statementOf parses a document that is declared in SQL. It returns nil if there is none.
+func (c *Catalog) statementOf(kind Kind, name string) sql.Statement {
+	i, found := slices.BinarySearchFunc(c.Documents, Document{Kind: kind, Name: name}, compareDocuments)
 	if !found {
 		return nil
 	}
@@ -28,7 +34,7 @@ func (c *Catalog) Function(name string) *sql.CreateFunction {
 	if err != nil {
 		panic(fmt.Sprintf("engine: the declaration of %s cannot be read again: %v", name, err))
 	}
-	return st.(*sql.CreateFunction)
+	return st
 }
 
 func compareDocuments(a, b Document) int {
@@ -48,11 +54,11 @@ func (c *Catalog) finder() func(name string) (*inline.Function, error) {
 	}
 }
 
-// ExpandFunctions replaces the calls of declared functions in a query. Their subqueries read the given tables.
+// Expand replaces the calls of declared functions and the views in a query. They read the given tables.
 // An error from the analysis of the result must go through locate, which finds its call and its line in the body.
-func (c *Catalog) ExpandFunctions(q *sql.Query, tables analyze.Catalog) (expanded *sql.Query, locate func(error) error, err error) {
-	x := &inline.Expander{Find: c.finder(), Tables: tables}
-	if !slices.ContainsFunc(c.Documents, isFunction) {
+func (c *Catalog) Expand(q *sql.Query, tables analyze.Catalog) (expanded *sql.Query, locate func(error) error, err error) {
+	x := &inline.Expander{Find: c.finder(), FindView: c.viewFinder(), Tables: tables}
+	if !slices.ContainsFunc(c.Documents, func(d Document) bool { return d.Kind == KindFunction || d.Kind == KindView }) {
 		return q, x.Locate, nil
 	}
 	expanded, err = inline.Expand(x, q)
@@ -61,38 +67,60 @@ func (c *Catalog) ExpandFunctions(q *sql.Query, tables analyze.Catalog) (expande
 
 func isFunction(d Document) bool { return d.Kind == KindFunction }
 
-// FunctionsCalled lists the declared functions that a query calls, directly or through other functions.
-func (c *Catalog) FunctionsCalled(q *sql.Query) (names []string) {
-	var visit func(sql.Node) bool
-	visit = func(n sql.Node) bool {
-		call, ok := n.(*sql.Call)
-		if !ok || slices.Contains(names, call.Name) {
-			return true
-		}
-		if f := c.Function(call.Name); f != nil {
-			names = append(names, f.Name)
-			sql.Walk(f, visit)
-		}
-		return true
-	}
-
-	sql.Walk(q, visit)
-	return names
+// Use is a function or a view that a query uses.
+type Use struct {
+	Kind Kind
+	Name string
 }
 
-// ExpandScript expands the function calls in declarations that run elsewhere, such as on an agent. The script may call
-// its own functions and those of the catalog. A script without functions is returned as it is.
+// DirectUses lists the declared functions and views that a tree names, each once.
+func (c *Catalog) DirectUses(n sql.Node) (uses []Use) {
+	add := func(u Use) {
+		if !slices.Contains(uses, u) && c.statementOf(u.Kind, u.Name) != nil {
+			uses = append(uses, u)
+		}
+	}
+
+	sql.Walk(n, func(n sql.Node) bool {
+		if call, ok := n.(*sql.Call); ok {
+			add(Use{KindFunction, call.Name})
+		}
+		return true
+	})
+	for _, t := range inline.TablesIn(n) {
+		add(Use{KindView, strings.ToLower(t.Name)})
+	}
+	return uses
+}
+
+// Uses is DirectUses, with what those declarations use in turn.
+func (c *Catalog) Uses(n sql.Node) []Use {
+	uses := c.DirectUses(n)
+	for i := 0; i < len(uses); i++ {
+		for _, u := range c.DirectUses(c.statementOf(uses[i].Kind, uses[i].Name)) {
+			if !slices.Contains(uses, u) {
+				uses = append(uses, u)
+			}
+		}
+	}
+	return uses
+}
+
+// ExpandScript expands the function calls in declarations that run elsewhere, such as on an agent. The script may use
+// its own views and functions, and the functions of the catalog. A script without them is returned as it is.
 func (c *Catalog) ExpandScript(script File) (string, error) {
 	x := &inline.Expander{Find: c.finder()}
 	statements, _ := sql.ParseScript(script.Text) // Whoever runs the script reports syntax errors.
 	if !slices.ContainsFunc(statements, func(st sql.Statement) bool {
-		_, declares := st.(*sql.CreateFunction)
-		return declares || x.Calls(st)
+		_, isFunction := st.(*sql.CreateFunction)
+		_, isView := st.(*sql.CreateView)
+		return isFunction || isView || x.Calls(st)
 	}) {
 		return script.Text, nil
 	}
 
-	s := &State{Catalog: &Catalog{Documents: c.Documents}, Level: new(feature.NewestLevel), borrowsFunctions: true}
+	functions := slices.DeleteFunc(slices.Clone(c.Documents), func(d Document) bool { return !isFunction(d) })
+	s := &State{Catalog: &Catalog{Documents: functions}, Level: new(feature.NewestLevel), borrowsFunctions: true}
 	p, err := s.Plan(Change{SQL: []File{script}})
 	if err != nil {
 		return "", err
@@ -133,13 +161,16 @@ func (p *planner) declareFunction(file File, st *sql.CreateFunction) {
 	p.change.Documents = append(slices.Clip(p.change.Documents), Document{Kind: KindFunction, Name: st.Name, Text: st.Text})
 }
 
-// newExpander returns an expander that uses the functions as they are after the change.
+// newExpander returns an expander that uses the functions and views as they are after the change.
 func (p *planner) newExpander() *inline.Expander {
 	running := p.finder()
-	x := &inline.Expander{Tables: p, Level: p.Level, Budget: p.budget}
+	x := &inline.Expander{FindView: p.nextViewFinder(), Tables: p, Level: p.Level, Budget: p.budget}
 	if !p.borrowsFunctions {
 		x.Broken = errBroken
 	}
+	// A stored call must not stop a change that no user has made, such as an upgrade.
+	isUsers := len(p.change.SQL)+len(p.change.Rules) > 0 && p.change.Set != SystemSet
+	x.Lenient = !isUsers || !p.features().Has(feature.FunctionsAnywhere)
 
 	x.Find = func(name string) (*inline.Function, error) {
 		switch d := p.functions[name]; {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -60,6 +61,7 @@ type planner struct {
 	byName    map[string]*declaration // the same relations, by lower-case name
 	rules     []*Rule
 	functions map[string]*declaredFunction // by name
+	views     map[string]*declaredView     // by name
 	expander  *inline.Expander
 	drops     []*drop
 
@@ -106,6 +108,7 @@ func (s *State) Plan(c Change) (*Plan, error) {
 		plan:    &Plan{Version: s.Version, Was: s.Catalog, Next: next, Replaces: map[*Relation]*Relation{}},
 	}
 	p.functions = map[string]*declaredFunction{}
+	p.views = map[string]*declaredView{}
 	p.expander = p.newExpander()
 
 	p.read()
@@ -121,6 +124,7 @@ func (s *State) Plan(c Change) (*Plan, error) {
 	p.planRules()
 	p.planDocuments()
 	p.checkFunctions()
+	p.checkViews()
 
 	if err := c.Budget.Err(); err != nil {
 		return nil, err // the mistakes may be its consequences
@@ -169,6 +173,8 @@ func (p *planner) read() {
 				p.declare(&declaration{f, st, s.Name, KindStreaming})
 			case *sql.CreateFunction:
 				p.declareFunction(f, s)
+			case *sql.CreateView:
+				p.declareView(f, s)
 			case *sql.Drop:
 				p.drops = append(p.drops, &drop{f, s, dropKinds[s.Kind]})
 			default:
@@ -471,7 +477,7 @@ func (p *planner) Names() []string {
 			out = append(out, d.name)
 		}
 	}
-	return out
+	return append(out, slices.Sorted(maps.Keys(p.views))...)
 }
 
 // recordingCatalog wraps a catalog and records the relations that the analyser finds in it, which are those that the query
@@ -556,7 +562,7 @@ func (p *planner) buildStreamingTable(old *Relation, st sql.Statement) (*Relatio
 		s.Effect, s.Reason, continued = compareState(old, r, *p.Level)
 		if s.Effect == Unchanged && !old.sameCalls(r) {
 			s.Effect = KeepsState
-			s.Reason = "only its calls of functions change"
+			s.Reason = "only the functions or views that it uses change"
 		}
 		if s.Effect == Unchanged && !p.affectsTable(old) && !p.forcesReplanning(r.Name) {
 			s.Warning = old.Suspended
@@ -658,6 +664,9 @@ func (p *planner) checkLevel(kind Kind) {
 	if kind == KindFunction && !p.features().Has(feature.Functions) {
 		p.addMistakes(File{}, errors.New("functions need feature level 9: upgrade all core nodes first"))
 	}
+	if kind == KindView && !p.features().Has(feature.Views) {
+		p.addMistakes(File{}, errors.New("views need feature level 10: upgrade all core nodes first"))
+	}
 	if kind == KindAgentConfig && !p.features().Has(feature.Fleet) {
 		p.addMistakes(File{}, errors.New("agent configs need feature level 3: upgrade all core nodes first"))
 	}
@@ -681,6 +690,11 @@ func (p *planner) planDocuments() {
 	for _, d := range p.change.Documents {
 		if isFunction(d) && (p.functions[d.Name] == nil || p.functions[d.Name].Text != d.Text) {
 			p.addMistakes(File{}, fmt.Errorf("the function %s is not a document; declare it with CREATE FUNCTION", d.Name))
+			continue
+		}
+
+		if d.Kind == KindView && (p.views[d.Name] == nil || p.views[d.Name].Text != d.Text) {
+			p.addMistakes(File{}, fmt.Errorf("the view %s is not a document; declare it with CREATE VIEW", d.Name))
 			continue
 		}
 

@@ -77,7 +77,11 @@ func bindCRC(name string, args []Expr) (Expr, error) {
 	}
 
 	names := lists.Map(crcModels, func(m crcModel) string { return strings.Fields(m.names)[0] })
-	return nil, analysisErr("INVALID_PARAMETER_VALUE.CRC_VARIANT", "22023",
+	condition, state := "INVALID_PARAMETER_VALUE.CRC_VARIANT", "22023"
+	if !isConstant {
+		condition, state = "DATATYPE_MISMATCH.NON_FOLDABLE_INPUT", "42K09"
+	}
+	return nil, analysisErr(condition, state,
 		"crc: argument 2 must be a constant that names a variant, not %s; the variants are %s",
 		clip(args[1].String()), strings.Join(names, ", "))
 }

@@ -15,7 +15,7 @@ type Pos struct{ Line, Col int }
 // Position returns the position; every node has it by embedding Pos.
 func (p Pos) Position() Pos { return p }
 
-// Statement is one of *CreateStream, *CreateTable, *CreateStreamingTable, *CreateFunction, *Drop, *SelectStatement.
+// Statement is one of *CreateStream, *CreateTable, *CreateStreamingTable, *CreateFunction, *CreateView, *Drop, *SelectStatement.
 type Statement interface {
 	Position() Pos
 	// SQL is the text of the statement as written, without the semicolon.
@@ -71,6 +71,7 @@ const (
 	DropAgentConfig    DropKind = "AGENT CONFIG"
 	DropScope          DropKind = "SCOPE"
 	DropFunction       DropKind = "FUNCTION"
+	DropView           DropKind = "VIEW"
 )
 
 // Drop is DROP kind [IF EXISTS] name [CASCADE].

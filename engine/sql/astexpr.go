@@ -165,6 +165,10 @@ type Cast struct {
 	X    Expr
 	Type TypeName
 	Try  bool
+
+	// Of describes the value if the expansion of a function has added the cast, as in "the argument x of f". The analyser
+	// is stricter with such a cast. Format leaves it out.
+	Of string
 }
 
 // Call is a function call, including aggregates and analytic functions. The parser turns special syntax into calls:

@@ -74,6 +74,8 @@ func (w *writer) statement(st Statement) {
 		w.query(st.Query)
 	case *CreateFunction:
 		w.function(st)
+	case *CreateView:
+		w.view(st)
 	case *Drop:
 		w.put("DROP ", string(st.Kind), " ", QuoteName(st.Name))
 		if st.Cascade {

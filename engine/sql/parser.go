@@ -68,14 +68,16 @@ func (p *parser) declares(i int) string {
 		return "function " + p.peek().val
 	}
 
-	if !p.accept("STREAM") && !p.accept("TABLE") && !p.acceptAll("STREAMING", "TABLE") {
+	name := ""
+	if p.acceptView() {
+		name = "view "
+	} else if !p.accept("STREAM") && !p.accept("TABLE") && !p.acceptAll("STREAMING", "TABLE") {
 		return ""
 	}
 	if p.acceptAll("IF", "NOT") {
 		p.accept("EXISTS")
 	}
 
-	name := ""
 	for p.peek().isName() {
 		name += p.take().val
 		if !p.acceptOp(".") {

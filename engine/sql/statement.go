@@ -45,6 +45,9 @@ func (p *parser) create(start int, pos Pos) Statement {
 	if p.acceptFunction() {
 		return p.createFunction(start, pos)
 	}
+	if p.acceptView() {
+		return p.createView(start, pos)
+	}
 
 	if p.acceptAll("TEMPORARY", "FUNCTION") || p.acceptAll("OR", "REPLACE", "TEMPORARY", "FUNCTION") {
 		p.unsupported(pos, "a TEMPORARY function", "leave TEMPORARY out: a function stays until it is dropped")
@@ -72,10 +75,10 @@ func (p *parser) create(start int, pos Pos) Statement {
 		s.Columns, s.Options = p.columns(), p.options()
 		s.Source = p.source(start)
 		return s
-	case p.peek().is("VIEW") || p.peek().is("MATERIALIZED"):
+	case p.peek().is("MATERIALIZED"):
 		p.unsupported(p.peek().pos, "CREATE "+strings.ToUpper(p.peek().val), "write CREATE STREAMING TABLE name AS SELECT …")
 	}
-	p.unexpected("STREAM, TABLE, STREAMING TABLE or FUNCTION")
+	p.unexpected("STREAM, TABLE, STREAMING TABLE, VIEW or FUNCTION")
 	return nil
 }
 
@@ -117,12 +120,14 @@ func (p *parser) drop(start int, pos Pos) Statement {
 		d.Kind = DropPage
 	case p.accept("FUNCTION"):
 		d.Kind = DropFunction
+	case p.accept("VIEW"):
+		d.Kind = DropView
 	case p.accept("SCOPE"):
 		d.Kind = DropScope
 	case p.acceptAll("AGENT", "CONFIG"):
 		d.Kind = DropAgentConfig
 	default:
-		p.unexpected("STREAM, TABLE, STREAMING TABLE, FUNCTION, ALERT, RECEIVER, SCOPE, PAGE or AGENT CONFIG")
+		p.unexpected("STREAM, TABLE, STREAMING TABLE, VIEW, FUNCTION, ALERT, RECEIVER, SCOPE, PAGE or AGENT CONFIG")
 	}
 
 	p.acceptAll("IF", "EXISTS") // It has no effect, because dropping something that does not exist is never an error.
@@ -130,10 +135,10 @@ func (p *parser) drop(start int, pos Pos) Statement {
 	if d.Kind == DropAlert && p.acceptOp("/") { // group/alert
 		d.Name += "/" + p.dotted("the name of the alert")
 	}
-	if d.Kind == DropFunction {
+	if d.Kind == DropFunction || d.Kind == DropView {
 		d.Name = lower(d.Name)
 		if t := p.peek(); t.is("CASCADE") {
-			p.unsupported(t.pos, "DROP FUNCTION … CASCADE", "change or drop what calls the function in the same step")
+			p.unsupported(t.pos, "DROP "+string(d.Kind)+" … CASCADE", "change or drop what uses it in the same step")
 		}
 	}
 

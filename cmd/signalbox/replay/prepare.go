@@ -123,7 +123,7 @@ func (r *run) engineOptions() engine.Options {
 //   - Otherwise, if it reads streaming tables, it queries their results after the whole input.
 //   - Otherwise, it runs as a batch query over all readings.
 func (r *run) planSelect(s *sql.SelectStatement) error {
-	expanded, locate, err := r.eng.ExpandFunctions(s.Query)
+	expanded, locate, err := r.eng.Expand(s.Query)
 	if err != nil {
 		return r.locateErrors([]error{err})
 	}

@@ -15,8 +15,8 @@ import (
 // Agents get reduce.sql with its SQL functions already expanded, so they need neither the declarations of the functions
 // nor a release that supports them.
 
-// DeclaresFunctions reports whether a document is an agent config with a CREATE FUNCTION in reduce.sql.
-func DeclaresFunctions(d ddl.Document) bool {
+// Declares reports whether a document is an agent config with a statement of type T in reduce.sql.
+func Declares[T sql.Statement](d ddl.Document) bool {
 	var c config
 	if !Reduces(d) || document.Decode(d, &c) != nil {
 		return false
@@ -24,7 +24,7 @@ func DeclaresFunctions(d ddl.Document) bool {
 
 	statements, _ := sql.ParseScript(c.Settings.Reduce.SQL) // Check reports the errors
 	return slices.ContainsFunc(statements, func(st sql.Statement) bool {
-		_, declares := st.(*sql.CreateFunction)
+		_, declares := st.(T)
 		return declares
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/expr"
 	"signalbox/engine/sql"
 )
 
@@ -15,12 +14,15 @@ type expansion struct {
 	parts int // the number of syntax tree parts created so far, which MaxExpansion limits
 }
 
-// expand returns a copy of n in which each call of a declared function is replaced by the function's body. It reports
-// errors by panicking; see fail.
+// expand returns a copy of n in which each call of a declared function is replaced by the function's body, and each
+// view by its query. It reports errors by panicking; see fail.
 func (x *Expander) expand(n sql.Node) sql.Node {
 	var read []string
 	for _, c := range x.callsIn(n) {
 		read = append(read, x.templateFor(c).tables...)
+	}
+	for _, use := range x.viewsIn(n) {
+		read = append(read, x.viewTemplateFor(use).tables...)
 	}
 
 	x.checkAliases(n)
@@ -30,7 +32,7 @@ func (x *Expander) expand(n sql.Node) sql.Node {
 	x.nameColumns(n)
 
 	e := &expansion{Expander: x}
-	n = Replace(n, e.replace)
+	n = e.replaceViews(Replace(n, e.replace))
 	// Only expressions were replaced, so a remaining call is used as a table in FROM.
 	if left := x.callsIn(n); len(left) > 0 {
 		fail(left[0].Pos, "NOT_A_TABLE_FUNCTION", "42887", "%s returns one value, not rows; call it in the select list", left[0].Name)
@@ -108,24 +110,20 @@ func (x *Expander) templateFor(c *sql.Call) *template {
 	if err != nil {
 		failWith(c.Pos, err)
 	}
-	if i := slices.Index(x.compiling, f.Name); i >= 0 {
-		fail(c.Pos, "USER_DEFINED_FUNCTIONS.RECURSIVE", "42P19",
-			"the function %s depends on itself (%s, %[1]s); recursion is not supported",
-			f.Name, strings.Join(x.compiling[i:], ", "))
-	}
-	if len(x.compiling) >= MaxNesting {
-		fail(c.Pos, "QUERY_TOO_LARGE", "54000", tooDeep, f.Name, MaxNesting)
-	}
+	x.checkNesting(f.declaration(), c.Pos)
 
 	t := x.compiled(f)
-	switch e, invalid := t.err.(*expr.Error); {
-	case !invalid:
-	case x.Broken != nil:
-		failWith(c.Pos, x.Broken)
-	default:
-		fail(x.position(origin{f, sql.Pos{Line: e.Line, Col: e.Col}, c.Pos}), e.Condition, e.SQLState, "%s", e.Message)
-	}
+	x.failIfInvalid(f.declaration(), t.err, c.Pos)
 	return t
+}
+
+// count adds parts to the size of the expansion, which the use of a declaration at pos has caused.
+func (e *expansion) count(parts int, name string, pos sql.Pos) {
+	e.parts += parts
+	if e.parts > MaxExpansion {
+		fail(pos, "QUERY_TOO_LARGE", "54000", "with this use of %s, the functions and views expand to more than the limit "+
+			"MaxExpansion = %d parts; compute a repeated argument in a subquery, or use fewer of them", name, MaxExpansion)
+	}
 }
 
 // replace returns the expansion of a call, and nil for any other expression.
@@ -143,14 +141,8 @@ func (e *expansion) replace(n sql.Expr) sql.Expr {
 	}
 
 	t := e.templateFor(c)
-	inBody := func(at sql.Pos) sql.Pos { return e.position(origin{t.Function, at, c.Pos}) }
-	count := func(parts int) {
-		e.parts += parts
-		if e.parts > MaxExpansion {
-			fail(c.Pos, "QUERY_TOO_LARGE", "54000", "with this call of %s, the functions expand to more than the limit "+
-				"MaxExpansion = %d parts; compute a repeated argument in a subquery, or call fewer functions", c.Name, MaxExpansion)
-		}
-	}
+	inBody := func(at sql.Pos) sql.Pos { return e.position(origin{t.declaration(), at, c.Pos}) }
+	count := func(parts int) { e.count(parts, c.Name, c.Pos) }
 
 	// Expand each argument, or copy its default, and cast it to the type of the parameter.
 	args := t.matchArguments(c)
@@ -161,7 +153,7 @@ func (e *expansion) replace(n sql.Expr) sql.Expr {
 			e.checkArgument(t, i, arg)
 			arg = Replace(arg, e.replace)
 		}
-		args[i] = castTo(arg, t.Parameters[i].Type, inBody(t.Parameters[i].Pos))
+		args[i] = e.castTo(arg, t.Parameters[i].Type, inBody(t.Parameters[i].Pos), "the argument "+t.Parameters[i].Name+" of "+t.Name)
 	}
 
 	// Substitute the arguments last, so that the renaming in avoidCapture does not touch them.
@@ -226,8 +218,8 @@ func (x *Expander) checkArgument(t *template, i int, arg sql.Expr) {
 
 // castTo casts an expression to a type, unless it is such a cast already. The analyser recognizes two kinds of
 // expression by their syntax, so these get no cast: conditions, which it splits at AND, and window_time, which carries
-// event time.
-func castTo(e sql.Expr, to sql.TypeName, pos sql.Pos) sql.Expr {
+// event time. See sql.Cast for of.
+func (x *Expander) castTo(e sql.Expr, to sql.TypeName, pos sql.Pos, of string) sql.Expr {
 	if to.Type.Kind == column.Boolean && isCondition(e) {
 		return e
 	}
@@ -237,7 +229,10 @@ func castTo(e sql.Expr, to sql.TypeName, pos sql.Pos) sql.Expr {
 	if cast, ok := e.(*sql.Cast); ok && cast.Type.Type.Equal(to.Type) {
 		return e
 	}
-	return &sql.Cast{Pos: pos, X: e, Type: to}
+	if x.Lenient {
+		of = ""
+	}
+	return &sql.Cast{Pos: pos, X: e, Type: to, Of: of}
 }
 
 // isCondition reports whether the syntax of e alone shows that it is a BOOLEAN.

@@ -1,4 +1,4 @@
-// Package inline replaces calls of declared functions by their bodies.
+// Package inline replaces calls of declared functions by their bodies, and the names of views by their queries.
 //
 // The result is plain SQL that has the same meaning without the declarations, so snapshots, agents and Spark do not
 // need them. Names keep their meaning: a body sees only its parameters and the declared tables, and never captures a
@@ -6,7 +6,7 @@
 //
 // The result is replicated state: changing it for any valid input needs a feature level.
 //
-// A node that comes from a function has a position with a negative line, which Expander.Locate resolves.
+// A node that comes from a function or a view has a position with a negative line, which Expander.Locate resolves.
 package inline
 
 import (
@@ -18,9 +18,10 @@ import (
 	"signalbox/engine/analyze"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
-// MaxExpansion bounds what the functions of one query or body expand to, in parts of the syntax tree.
+// MaxExpansion bounds what the functions and views of one query or body expand to, in parts of the syntax tree.
 const MaxExpansion = 20_000
 
 // Function is a declaration, and where it was written.
@@ -36,6 +37,8 @@ type Expander struct {
 	// Find returns the declared function with a lower-case name, or nil. An error explains why that function cannot be
 	// called.
 	Find func(name string) (*Function, error)
+	// FindView is Find for views. It may be nil.
+	FindView func(name string) (*View, error)
 	// Tables is the catalog of the tables that subqueries in function bodies may read.
 	Tables analyze.Catalog
 	// Level and Budget are passed in analyze.Options when a body is checked.
@@ -44,22 +47,34 @@ type Expander struct {
 	// Broken, if set, replaces the error for a call of an invalid function. It is for callers that report the
 	// function's own error separately, with Check.
 	Broken error
+	// Lenient leaves the conversions of arguments and results unchecked; see sql.Cast.Of.
+	Lenient bool
 
 	templates map[string]*template // the compiled functions by name, including invalid ones
-	compiling []string             // the names of the functions being compiled, innermost last
-	origins   []origin             // a position with line -n refers to origins[n-1]
+	views     map[string]*viewTemplate
+	compiling []declaration // what is being compiled, innermost last
+	origins   []origin      // a position with line -n refers to origins[n-1]
 }
 
-// origin records where a node of an expansion comes from: its position in the function's body, and the position of the
+// declaration identifies a function or a view in messages.
+type declaration struct {
+	kind, name string
+	file       string // see Function.File
+	line       int    // at which the statement begins
+}
+
+func (f *Function) declaration() declaration { return declaration{"function", f.Name, f.File, f.Line} }
+
+// origin records where a node of an expansion comes from: its position in the declaration, and the position of the
 // call. With nested calls, either position may have a negative line, which refers to another origin.
 type origin struct {
-	function *Function
-	body     sql.Pos
-	call     sql.Pos
+	of   declaration
+	body sql.Pos
+	call sql.Pos
 }
 
-// Calls reports whether a tree calls a declared function.
-func (x *Expander) Calls(n sql.Node) bool { return len(x.callsIn(n)) > 0 }
+// Calls reports whether a tree calls a declared function or reads a view.
+func (x *Expander) Calls(n sql.Node) bool { return len(x.callsIn(n)) > 0 || len(x.viewsIn(n)) > 0 }
 
 // callsIn returns the calls of declared functions in a tree, including those for which Find returns an error.
 func (x *Expander) callsIn(n sql.Node) []*sql.Call {
@@ -69,8 +84,8 @@ func (x *Expander) callsIn(n sql.Node) []*sql.Call {
 	})
 }
 
-// Expand returns a copy of a query, relation or expression without calls of declared functions. A tree without
-// such calls is returned as it is.
+// Expand returns a copy of a query, relation or expression without calls of declared functions and without views. A
+// tree that has neither is returned as it is.
 func Expand[T sql.Node](x *Expander, n T) (out T, err error) {
 	if !x.Calls(n) {
 		return n, nil
@@ -101,7 +116,7 @@ func (x *Expander) Locate(err error) error {
 
 	located.Line = call.Line
 	located.Col = call.Col
-	located.Message += fmt.Sprintf(" (in %s, called in line %d)", strings.Join(path, ", called in "), call.Line)
+	located.Message += fmt.Sprintf(" (in %s in line %d)", strings.Join(path, " in "), call.Line)
 	return &located
 }
 
@@ -114,15 +129,50 @@ func (x *Expander) describe(o origin) string {
 		path = append(path, x.describe(inner))
 		body = inner.call
 	}
-	return strings.Join(append(path, o.function.describeLine(body.Line)), ", called in ")
+	return strings.Join(append(path, o.of.describeUse(body.Line)), " in ")
 }
 
-// describeLine names a line of the function in an error message.
-func (f *Function) describeLine(line int) string {
-	if f.File != "" {
-		return fmt.Sprintf("the function %s at %s:%d", f.Name, f.File, line)
+// describeUse names a line of the declaration in an error message, which goes on to say where it is used.
+func (d declaration) describeUse(line int) string {
+	verb := "called"
+	if d.kind == "view" {
+		verb = "read"
 	}
-	return fmt.Sprintf("line %d of the function %s", line-f.Line+1, f.Name)
+	if d.file != "" {
+		return fmt.Sprintf("the %s %s at %s:%d, %s", d.kind, d.name, d.file, line, verb)
+	}
+	return fmt.Sprintf("line %d of the %s %s, %s", line-d.line+1, d.kind, d.name, verb)
+}
+
+// checkNesting fails if a declaration that is used at pos depends on itself, or is nested too deeply.
+func (x *Expander) checkNesting(d declaration, pos sql.Pos) {
+	if i := slices.Index(x.compiling, d); i >= 0 {
+		condition := map[string]string{"function": "USER_DEFINED_FUNCTIONS.RECURSIVE", "view": "RECURSIVE_VIEW"}[d.kind]
+		names := lists.Map(x.compiling[i:], func(d declaration) string { return d.name })
+		fail(pos, condition, "42P19", "the %s %s depends on itself (%s, %[2]s); recursion is not supported",
+			d.kind, d.name, strings.Join(names, ", "))
+	}
+	if len(x.compiling) >= MaxNesting {
+		fail(pos, "QUERY_TOO_LARGE", "54000", tooDeep, d.name, MaxNesting)
+	}
+}
+
+// compileAs runs the compilation of a declaration, and returns its error.
+func (x *Expander) compileAs(d declaration, compile func()) error {
+	x.compiling = append(x.compiling, d)
+	defer func() { x.compiling = x.compiling[:len(x.compiling)-1] }()
+	return x.Locate(expr.Try(compile))
+}
+
+// failIfInvalid fails at the use of a declaration whose compilation gave an error.
+func (x *Expander) failIfInvalid(d declaration, err error, use sql.Pos) {
+	switch e, invalid := err.(*expr.Error); {
+	case !invalid:
+	case x.Broken != nil:
+		failWith(use, x.Broken)
+	default:
+		fail(x.position(origin{d, sql.Pos{Line: e.Line, Col: e.Col}, use}), e.Condition, e.SQLState, "%s", e.Message)
+	}
 }
 
 // position records an origin, and returns a position whose negative line refers to it.

@@ -269,7 +269,7 @@ func renameItem(item *sql.SelectItem, bind func(string) string) {
 
 func lastPart(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
 
-// renameCTEs renames, in place, the common table expressions of a caller that would hide a table from a function body.
+// renameCTEs renames, in place, the common table expressions of a caller that would hide a table from a function or a view.
 // read lists the tables that the bodies read, in lower case.
 func renameCTEs(caller sql.Node, read []string) {
 	taken := slices.Clone(read)
@@ -294,16 +294,20 @@ func renameCTEs(caller sql.Node, read []string) {
 			name := unusedName(low, func(other string) bool { return slices.Contains(taken, other) })
 			taken = append(taken, name)
 			q.With[i].Name = name
-
-			// A CTE is visible in the query and in later CTEs, and in itself if it is recursive.
-			scope := *q
-			scope.With = q.With[i+1:]
-			if q.Recursive {
-				scope.With = q.With[i:]
-			}
-			renameReferences(&scope, low, name)
+			renameReferences(scopeOfCTE(q, i), low, name)
 		}
 	}
+}
+
+// scopeOfCTE returns the part of a query that sees its i-th CTE: the query and the later CTEs, and the CTE itself if it
+// is recursive.
+func scopeOfCTE(q *sql.Query, i int) *sql.Query {
+	scope := *q
+	scope.With = q.With[i+1:]
+	if q.Recursive {
+		scope.With = q.With[i:]
+	}
+	return &scope
 }
 
 // renameReferences makes the table references in scope follow a renamed CTE. The old name becomes an alias, so that

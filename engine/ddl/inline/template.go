@@ -1,7 +1,6 @@
 package inline
 
 import (
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,18 +8,15 @@ import (
 	"signalbox/engine/agg"
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"
-	"signalbox/engine/expr"
+	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 )
 
-// MaxNesting limits the length of a chain of functions that call each other.
+// MaxNesting limits the length of a chain of functions and views that use each other.
 const MaxNesting = 64
 
 // tooDeep is the format of the error message for exceeding MaxNesting.
-const tooDeep = "with this call of %s, functions call each other deeper than the limit MaxNesting = %d"
-
-// maxAmbiguous bounds the names in a body that may be a parameter or a column. Each costs an analysis of the body.
-const maxAmbiguous = 200
+const tooDeep = "with this use of %s, functions and views are nested deeper than the limit MaxNesting = %d"
 
 // template is a compiled function, whose names are resolved. If err is nil, its body calls no declared function, has
 // the declared type, and has placeholders for the parameters. Every other name in the body is bound within the body.
@@ -71,9 +67,7 @@ func (x *Expander) compiled(f *Function) *template {
 	}
 
 	t := &template{Function: f}
-	x.compiling = append(x.compiling, f.Name)
-	t.err = x.Locate(expr.Try(func() { x.compile(t) }))
-	x.compiling = x.compiling[:len(x.compiling)-1]
+	t.err = x.compileAs(f.declaration(), func() { x.compile(t) })
 
 	if x.templates == nil {
 		x.templates = map[string]*template{}
@@ -95,16 +89,16 @@ func (x *Expander) compile(t *template) {
 			fail(p.Pos, "USER_DEFINED_FUNCTIONS.NOT_A_VALID_DEFAULT_EXPRESSION", "42601",
 				"the DEFAULT of %s cannot have a subquery", p.Name)
 		}
-		if err := x.analyse(castTo(t.defaults[i], p.Type, p.Pos)); err != nil {
+		if err := x.analyse(x.castTo(t.defaults[i], p.Type, p.Pos, "the DEFAULT of "+p.Name)); err != nil {
 			failWith(p.Pos, err)
 		}
 	}
 
 	t.body = x.expandScalar(t, withFieldNames(t.Body))
 	if t.Returns != nil {
-		t.body = castTo(t.body, *t.Returns, t.Returns.Pos)
+		t.body = x.castTo(t.body, *t.Returns, t.Returns.Pos, "the result of "+t.Name)
 	} else if l, ok := t.body.(*sql.Literal); ok && l.Kind == sql.LitInt { // GROUP BY would take it for a position
-		t.body = castTo(l, sql.TypeName{Type: column.Of(column.Int)}, l.Pos)
+		t.body = x.castTo(l, sql.TypeName{Type: column.Of(column.Int)}, l.Pos, "")
 	}
 
 	t.findBoundNames(x.Tables)
@@ -119,95 +113,40 @@ func (x *Expander) expandScalar(t *template, e sql.Expr) sql.Expr {
 			"the function %s computes a value of one row, so it cannot use %s; call that in the query, and pass its result", t.Name, c.Name)
 	}
 
-	// The length of a chain must not depend on which of its functions is compiled first.
-	for _, c := range x.callsIn(e) {
-		t.depth = max(t.depth, x.templateFor(c).depth+1)
-		if t.depth >= MaxNesting {
-			fail(c.Pos, "QUERY_TOO_LARGE", "54000", tooDeep, c.Name, MaxNesting)
+	t.depth = max(t.depth, x.depthOf(e))
+	return x.expand(e).(sql.Expr)
+}
+
+// depthOf returns the length of the longest chain of functions and views that starts in a tree. It fails if that is too
+// long. Unlike the stack of declarations that are being compiled, it does not depend on which is compiled first.
+func (x *Expander) depthOf(n sql.Node) (depth int) {
+	reach := func(d int, name string, pos sql.Pos) {
+		if depth = max(depth, d+1); depth >= MaxNesting {
+			fail(pos, "QUERY_TOO_LARGE", "54000", tooDeep, name, MaxNesting)
 		}
 	}
-	return x.expand(e).(sql.Expr)
+	for _, c := range x.callsIn(n) {
+		reach(x.templateFor(c).depth, c.Name, c.Pos)
+	}
+	for _, use := range x.viewsIn(n) {
+		reach(x.viewTemplateFor(use).depth, use.Name, use.Pos)
+	}
+	return depth
 }
 
 // analyse checks an expression by analysing the query SELECT e.
 func (x *Expander) analyse(e sql.Expr) error {
-	q := &sql.Query{Body: &sql.Select{Items: []sql.SelectItem{{Expr: e, Alias: "result"}}}}
-	_, err := analyze.Query(q, x.Tables, analyze.Options{Level: x.Level, Budget: x.Budget})
+	_, err := x.plan(queryOf(e))
 	return err
 }
 
-// resolve replaces the references to parameters in the body with placeholders, and checks the body. A column or lambda
-// variable hides a parameter. So if the body binds a parameter's name somewhere, the name means the parameter only
-// where the analyser cannot resolve it.
-func (x *Expander) resolve(t *template) {
-	// A name that the body never binds can only be a parameter.
-	t.body = Replace(t.body, func(e sql.Expr) sql.Expr {
-		if id, ok := e.(*sql.Ident); ok && !t.bound[strings.ToLower(id.Parts[0])] {
-			return t.reference(id)
-		}
-		return nil
-	})
-
-	// The analyser reports one unresolved name at a time, so each round replaces one.
-	for range maxAmbiguous {
-		unknown, err := x.probe(t)
-		if err == nil {
-			return
-		}
-		if unknown == nil {
-			failWith(t.Pos, err)
-		}
-
-		reference := t.reference(unknown)
-		if reference == nil {
-			fail(unknown.Pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703",
-				"`%s` is no parameter of %s and no column of a subquery in it; a function does not see the columns of its caller",
-				strings.Join(unknown.Parts, "."), t.Signature())
-		}
-		t.body = Replace(t.body, func(e sql.Expr) sql.Expr {
-			if e == sql.Expr(unknown) {
-				return reference
-			}
-			return nil
-		})
-	}
-
-	fail(t.Pos, "QUERY_TOO_LARGE", "54000", "more than %d names in %s may be a parameter or a column; rename its parameters",
-		maxAmbiguous, t.Name)
+func (x *Expander) plan(q *sql.Query) (*plan.Query, error) {
+	return analyze.Query(q, x.Tables, analyze.Options{Level: x.Level, Budget: x.Budget})
 }
 
-// probe analyses the body with NULL in place of the parameters found so far. If the error is an unresolved column,
-// probe also returns that identifier.
-func (x *Expander) probe(t *template) (unknown *sql.Ident, err error) {
-	// Source positions cannot identify a name, because an argument that is used twice has the same position twice. So
-	// each name gets an artificial position: Line is its number in names, from 1, and Col is numbered.
-	const numbered = -1
-	var names []*sql.Ident
-	err = x.analyse(Replace(t.body, func(e sql.Expr) sql.Expr {
-		if i, ok := parameterOf(e); ok {
-			null := &sql.Literal{Pos: e.Position(), Kind: sql.LitNull}
-			return &sql.Cast{Pos: e.Position(), X: null, Type: t.Parameters[i].Type}
-		}
-		if id, ok := e.(*sql.Ident); ok {
-			names = append(names, id)
-			return &sql.Ident{Line: len(names), Col: numbered, Parts: id.Parts}
-		}
-		return nil
-	}))
-
-	var e *expr.Error
-	if !errors.As(err, &e) || e.Col != numbered {
-		return nil, err
-	}
-
-	id := names[e.Line-1]
-	placed := *e
-	placed.Line = id.Line
-	placed.Col = id.Col
-	if strings.HasPrefix(e.Condition, "UNRESOLVED_COLUMN") {
-		return id, &placed
-	}
-	return nil, &placed
+// queryOf returns the query SELECT e.
+func queryOf(e sql.Expr) *sql.Query {
+	return &sql.Query{Body: &sql.Select{Items: []sql.SelectItem{{Expr: e, Alias: "result"}}}}
 }
 
 // reference returns the placeholder for an identifier of the form p or function.p, followed by any struct fields. It

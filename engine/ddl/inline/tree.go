@@ -20,7 +20,7 @@ func all[T sql.Node](root sql.Node) (found []T) {
 
 // copier makes deep copies of syntax trees. Each of its functions may be nil.
 type copier struct {
-	replace func(sql.Expr) sql.Expr // returns the replacement for an expression, or nil to copy it
+	replace func(sql.Node) sql.Node // returns the replacement for an expression, a relation or a body, or nil to copy it
 	move    func(sql.Pos) sql.Pos   // returns the position that the copy of a node gets
 	count   func(parts int)         // receives the size of what is copied, in the units of MaxExpansion
 }
@@ -37,7 +37,12 @@ func copyOf[T sql.Node](c copier, n T) T {
 // Replace returns a deep copy of a tree. It calls replace for each expression, from the root down. A non-nil result
 // takes the place of that expression, and is neither copied nor searched further.
 func Replace[T sql.Node](n T, replace func(sql.Expr) sql.Expr) T {
-	return copyOf(copier{replace: replace}, n)
+	return copyOf(copier{replace: func(n sql.Node) sql.Node {
+		if e, ok := n.(sql.Expr); ok {
+			return replace(e)
+		}
+		return nil
+	}}, n)
 }
 
 // copyValue stores a deep copy of from in to.
@@ -73,7 +78,7 @@ func (c copier) copyInterface(to, from reflect.Value) {
 	if from.IsNil() {
 		return
 	}
-	if e, ok := from.Interface().(sql.Expr); ok && c.replace != nil {
+	if e, ok := from.Interface().(sql.Node); ok && c.replace != nil {
 		if other := c.replace(e); other != nil {
 			to.Set(reflect.ValueOf(other))
 			return
