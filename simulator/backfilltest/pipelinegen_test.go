@@ -19,6 +19,11 @@ CREATE STREAM setting (time TIMESTAMP, k STRING, v BIGINT) OPTIONS (key 'k', ret
 CREATE STREAMING TABLE settings OPTIONS (mode 'update') AS SELECT k, max_by(v, time) AS w FROM STREAM setting GROUP BY k;
 CREATE TABLE places (k STRING, w BIGINT);`
 
+// pipelineViews are declared with pipelineSources, at the levels that have views.
+const pipelineViews = `
+CREATE VIEW odd AS SELECT time, k, v FROM STREAM a WHERE v % 2 = 1;
+CREATE VIEW widest (k, w) AS SELECT k, max(w) FROM places GROUP BY k;`
+
 // placeRows has keys with no, one and several rows.
 const placeRows = "k,w\nk0,100\nk0,200\nk1,300\nk3,400\nk3,500\nk3,600\nk9,700\n"
 
@@ -66,6 +71,7 @@ func operators() []operator {
 		{"filter", (*queryWriter).filter},
 		{"explode", (*queryWriter).explode},
 		{"static join", (*queryWriter).staticJoin},
+		{"nearest join", (*queryWriter).nearestJoin},
 		{"join with an updating table", (*queryWriter).settingsJoin},
 		{"join of updating tables", (*queryWriter).updatingJoin},
 		{"stream join", (*queryWriter).streamJoin},
@@ -75,6 +81,7 @@ func operators() []operator {
 		{"session", (*queryWriter).session},
 		{timeWeightedOperator, (*queryWriter).timeWeighted},
 		{"over", (*queryWriter).over},
+		{"over", (*queryWriter).fold},
 		{"dedup", (*queryWriter).dedup},
 		{"top-n", (*queryWriter).topN},
 		{"keyed", (*queryWriter).keyed},
@@ -125,7 +132,7 @@ func (q *queryWriter) input() *relation {
 	case n < 8 && len(q.tables) > 0:
 		return pick(q.rng, q.tables...)
 	}
-	return &relation{name: q.oneOf("a", "b"), isStream: true}
+	return &relation{name: q.oneOf("a", "a", "b", "b", "odd"), isStream: true}
 }
 
 // from returns an input as it follows FROM, and gives its properties to the query.
@@ -194,10 +201,17 @@ func (q *queryWriter) explode(in *relation) string {
 }
 
 func (q *queryWriter) staticJoin(in *relation) string {
-	table := q.oneOf("places", "places", "(SELECT k, max(w) AS w FROM places GROUP BY k)")
+	table := q.oneOf("places", "places", "widest", "(SELECT k, max(w) AS w FROM places GROUP BY k)")
 	condition := q.oneOf("", "", " AND (x.v + y.w DIV 100) % 2 = 0")
 	return fmt.Sprintf("SELECT x.time, x.k, x.v + coalesce(y.w, 0) AS v FROM %s AS x %s %s AS y ON x.k = y.k%s",
 		q.from(in), q.oneOf("JOIN", "LEFT JOIN"), table, condition)
+}
+
+func (q *queryWriter) nearestJoin(in *relation) string {
+	return fmt.Sprintf("SELECT x.time, x.k, x.v + coalesce(y.w, 0) AS v FROM %s AS x %s places AS y%s EXACT NEAREST %s BY %s%s",
+		q.from(in), q.oneOf("JOIN", "LEFT JOIN"), q.oneOf("", " ON x.k = y.k", " ON y.w BETWEEN x.v * 50 AND x.v * 50 + 250"),
+		q.oneOf("1", "1", "2"), q.oneOf("DISTANCE abs(y.w - x.v * 50)", "SIMILARITY nullif(y.w % 300, x.v * 100)"),
+		q.oneOf("", "", " WHERE y.w <> 400"))
 }
 
 func (q *queryWriter) settingsJoin(in *relation) string {
@@ -302,6 +316,19 @@ func (q *queryWriter) over(in *relation) string {
 	return "SELECT time, k, coalesce(" + function + ", 0) AS v FROM " + q.fromMarked(in)
 }
 
+// fold orders as over does. Each step depends on all earlier ones, so a row that is lost or repeated shows.
+func (q *queryWriter) fold(in *relation) string {
+	if in.looksAhead {
+		return ""
+	}
+
+	const over = " OVER (PARTITION BY k ORDER BY time, v)"
+	function := q.oneOf("fold(1L, s -> (s * 3 + ifnull(v, 0)) % 1009)"+over,
+		"(fold(struct(time AS since, 0L AS n), s -> if(time >= s.since + INTERVAL 15 SECONDS, struct(time AS since, s.n + 1 AS n), s))"+
+			over+").n")
+	return "SELECT time, k, " + function + " AS v FROM " + q.fromMarked(in)
+}
+
 func (q *queryWriter) dedup(in *relation) string {
 	if q.rng.IntN(2) == 0 {
 		return "SELECT DISTINCT time, k, v % 3 AS v FROM " + q.fromMarked(in)
@@ -343,6 +370,9 @@ var formerTexts = [][2]string{
 	{"'8 seconds'", "'12 seconds'"},
 	{"lag(v)", "lag(v, 2)"},
 	{"<= 3", "<= 2"},
+	{"s * 3", "s * 5"},
+	{"NEAREST 2", "NEAREST 1"},
+	{"BY DISTANCE", "BY SIMILARITY"},
 	{"v + 1000", "v + 1000, v + 2000"},
 	{"v + 50", "v + 60"},
 	{"LEFT JOIN", "JOIN"},

@@ -111,6 +111,9 @@ func newTrial(t *testing.T, p *pipeline) *trial {
 // sourcesAt returns pipelineSources without the options that a feature level lacks.
 func sourcesAt(level int) string {
 	sources := pipelineSources
+	if feature.At(level).Has(feature.Views) {
+		sources += pipelineViews
+	}
 	if !feature.At(level).Has(feature.Retention) {
 		sources = strings.ReplaceAll(sources, ", retention '365 days'", "")
 	}
