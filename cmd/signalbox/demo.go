@@ -23,6 +23,8 @@ func demoCommand() *cobra.Command {
 			catalog.Text("planning.sql", bus.Planning), catalog.Text("planning.yaml", bus.PlanningPage),
 			catalog.Text("trip.yaml", bus.TripPage), catalog.Text("network.sql", bus.Network),
 			catalog.Text("braking.sql", bus.Braking), catalog.Text("braking.yaml", bus.BrakingConfig),
+			catalog.Text("arrivals.sql", bus.Arrivals), catalog.Text("arrivals.yaml", bus.ArrivalRules),
+			catalog.Text("headways.yaml", bus.HeadwaysPage),
 		},
 		Version: version,
 	}

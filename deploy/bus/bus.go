@@ -83,3 +83,18 @@ var Depots string
 //
 //go:embed depots.yaml
 var DepotScope string
+
+// Arrivals declares the timetable, and the arrivals and headways that follow from positions.
+//
+//go:embed arrivals.sql
+var Arrivals string
+
+// ArrivalRules is the alert for buses that bunch.
+//
+//go:embed arrivals.yaml
+var ArrivalRules string
+
+// HeadwaysPage is the dashboard on those tables.
+//
+//go:embed headways.yaml
+var HeadwaysPage string

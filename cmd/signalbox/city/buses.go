@@ -1,8 +1,10 @@
 package city
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"signalbox/simulator/fleet"
@@ -16,6 +18,10 @@ const (
 	slotsPerTrip  = stopCount - 1
 	slotsPerCycle = 2 * slotsPerTrip
 	cycleLength   = slotsPerCycle * slotLength
+
+	// On one route, the second bus has caught up with the first, and stays just behind it.
+	bunchedRoute = 2
+	bunchedGap   = 25 * time.Second
 
 	depotSpeed  = 11.0 // m/s, to and from the depot
 	gpsError    = 4    // standard deviation, in metres
@@ -70,6 +76,9 @@ func (c *City) Buses(cfg Config) *Buses {
 		_, phase := math.Modf(float64(nth)*math.Phi + float64(route)*0.172)
 		b := bus{index: i, route: route, id: busID(i), kind: kinds[(route+nth)%4], slot: -1}
 		b.epoch = time.Unix(int64(phase*cycleLength.Seconds()), 0)
+		if route == bunchedRoute && nth == 1 {
+			b.epoch = all.buses[route].epoch.Add(bunchedGap)
+		}
 
 		// The first bus of each route always runs. The others join one by one as the demand rises.
 		if nth > 0 {
@@ -82,6 +91,27 @@ func (c *City) Buses(cfg Config) *Buses {
 	}
 
 	return all
+}
+
+// Timetable returns the rows of the table timetable in deploy/bus/arrivals.sql as CSV, for a number of buses.
+func (c *City) Timetable(buses int) string {
+	all := c.Buses(Config{Buses: buses}).buses
+	monday := time.Date(2024, time.January, 1, 0, 30, 0, 0, c.zone)
+
+	var csv strings.Builder
+	csv.WriteString("route,weekday,hour,minutes\n")
+	for hour := range 7 * 24 {
+		var running [routeCount]float64
+		for _, b := range all {
+			if c.demand(monday.Add(time.Duration(hour)*time.Hour)) > b.threshold {
+				running[b.route]++
+			}
+		}
+		for i, r := range c.routes[:min(routeCount, buses)] {
+			fmt.Fprintf(&csv, "%s,%d,%d,%.1f\n", r.id, hour/24, hour%24, cycleLength.Minutes()/running[i])
+		}
+	}
+	return csv.String()
 }
 
 // Next returns the next reading. The sequence never ends.

@@ -208,6 +208,7 @@ func (w *world) load(ctx context.Context) error {
 	files := slices.Clone(w.opt.Pipeline)
 	tables := w.city.Tables()
 	tables["vehicles"] = city.Vehicles(w.opt.Buses)
+	tables["timetable"] = w.city.Timetable(w.opt.Buses)
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		files = append(files, catalog.Text(name+".csv", tables[name]))
 	}

@@ -77,7 +77,7 @@ func (r ride) recipe(t *testing.T, heading string, everySecond bool, delays ...i
 		tables: map[string]string{
 			"stops":      file(t, "stops.csv", []byte(stops)),
 			"stop_times": file(t, "stop_times.csv", []byte(times)),
-			"trips":      file(t, "trips.csv", []byte("route_id,trip_id,direction_id\n1,x,0\n")),
+			"trips":      file(t, "trips.csv", []byte("route_id,trip_id,direction_id,shape_id\n1,x,0,\n")),
 		},
 	}
 }

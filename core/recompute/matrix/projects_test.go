@@ -103,7 +103,7 @@ var (
 	headingOrBlock = regexp.MustCompile("(?ms)^## ([^\n]+)$|^```(\\w*) ?([^\n]*)\n(.*?)^```$")
 	word           = regexp.MustCompile(`[a-z0-9]+`)
 	fillers        = strings.Fields("a an and are at did do does how i in is it of the to was what when which")
-	createKind     = regexp.MustCompile(`(?ms)^CREATE (?:STREAM|TABLE|FUNCTION) .*?;`)
+	createKind     = regexp.MustCompile(`(?ms)^CREATE (?:STREAM|TABLE|FUNCTION|VIEW) .*?;`)
 )
 
 func readPage(t *testing.T, path string) *project {
@@ -138,6 +138,15 @@ func readExample(t *testing.T, dir string) *project {
 	}
 	if strings.Contains(p.schema, "TABLE vehicles (vehicle ") {
 		p.rows["vehicles.csv"] = "vehicle,type,capacity\nb1,A1,56\n"
+	}
+	if strings.Contains(p.schema, "TABLE timetable ") { // through the places of the readings
+		const shape = `"LINESTRING(24.94 60.1, 24.95 60.16, 24.941 60.171)"`
+		p.rows["routes.csv"] = "route,name,shape\n550,a," + shape + "\n20,b," + shape + "\n"
+		p.rows["stops.csv"] = "route,stop,name,lat,lon\n550,1,a,60.13,24.945\n20,1,a,60.13,24.945\n20,2,b,60.171,24.941\n"
+		p.rows["timetable.csv"] = "route,weekday,hour,minutes\n"
+		for hour := range 7 * 24 {
+			p.rows["timetable.csv"] += fmt.Sprintf("20,%d,%d,%d\n", hour/24, hour%24, 5+hour%11)
+		}
 	}
 	return p
 }

@@ -159,6 +159,8 @@ func (r reading) label(name, key string, random *rand.Rand) string {
 		return []string{"day1", "day2"}[r.device%2]
 	case "vehicle_type":
 		return "A1"
+	case "body":
+		return `{"entity": [{"id": "` + oneOf("a", "b") + `", "alert": {"effect": "DETOUR"}}]}`
 	}
 	return oneOf("x", "y")
 }
