@@ -292,7 +292,7 @@ var incidents = []incident{
 		s.say(&wire.Report{Problem: "a meter does not answer"})
 		s.apply("b.sql", "CREATE STREAM g (time TIMESTAMP, id STRING, v DOUBLE) OPTIONS (key 'id')",
 			"b.yaml", freezerRule("Other", "g JOIN limits USING (id)", "v > highest"),
-			"c.yaml", "receivers: [{name: chat, url: 'file:chat', match: [alertname=Never]}]")
+			"c.yaml", "receivers: [{name: chat, url: 'file:chat', match: [alertname=Other]}]")
 		return healthyFreezers + "g,id=G1 v=-19\n"
 	}, []remedy{
 		{names{condition.AgentUnhealthy: "a meter", condition.AgentHint: "linger"}, func(s *virtualSite) string {
