@@ -24,13 +24,13 @@ func checkAnswers(t *testing.T, e *engine.Engine, answers map[string]string) {
 func TestFoldInQueries(t *testing.T) {
 	const over = " OVER (PARTITION BY k ORDER BY n) FROM VALUES ('a', 1, 5), ('a', 2, NULL), ('a', 2, 7), ('b', 1, 1) AS t(k, n, v)"
 	checkAnswers(t, withTariff(t), map[string]string{
-		"SELECT fold(0, s -> s * 10 + n)" + over:                                              "1;12;122;1",
-		"SELECT fold(v, s -> s + 1)" + over:                                                   "6;7;8;2",
-		"SELECT fold(0, s -> s + v)" + over:                                                   "5;NULL;NULL;1",
-		"SELECT fold('', s -> s || k)" + over:                                                 "a;aa;aaa;b",
-		"SELECT fold(0, n -> n + 1)" + over:                                                   "1;2;3;1",
-		"SELECT fold(0, s -> aggregate(array(1, n), s, (a, x) -> a + x + s))" + over:          "2;9;30;2",
-		"SELECT fold(0L, s -> s + (SELECT max(cents) FROM tariff))" + over:                    "3;6;9;3",
+		"SELECT fold(0, s -> s * 10 + n)" + over:                                                            "1;12;122;1",
+		"SELECT fold(v, s -> s + 1)" + over:                                                                 "6;7;8;2",
+		"SELECT fold(0, s -> s + v)" + over:                                                                 "5;NULL;NULL;1",
+		"SELECT fold('', s -> s || k)" + over:                                                               "a;aa;aaa;b",
+		"SELECT fold(0, n -> n + 1)" + over:                                                                 "1;2;3;1",
+		"SELECT fold(0, s -> aggregate(array(1, n), s, (a, x) -> a + x + s))" + over:                        "2;9;30;2",
+		"SELECT fold(0L, s -> s + (SELECT max(cents) FROM tariff))" + over:                                  "3;6;9;3",
 		"SELECT fold(0L, s -> s + sum(cents)) OVER (ORDER BY site) FROM tariff GROUP BY site ORDER BY site": "3;5",
 
 		"SELECT fold(0, s -> s + 0.5D)" + over:                                     "!CAST(start AS double)",
