@@ -62,21 +62,34 @@ const MaxVertices = 10000
 
 // parsePolygon parses the well-known text (WKT) forms POLYGON((x y, …), …) and MULTIPOLYGON(((x y, …)), …).
 func parsePolygon(s string) (geoRings, bool) {
-	rings, ok := parseWKT(s, "POLYGON", 2, MaxVertices)
+	rings, ok := parseWKT(s, wktKind{name: "POLYGON", depth: 2, maxPoints: MaxVertices})
 	isOpen := func(ring []geoPoint) bool { return len(ring) < 4 || ring[0] != ring[len(ring)-1] }
 	return rings, ok && !slices.ContainsFunc(rings, isOpen)
 }
 
-// parseWKT returns the lists of points of a geometry of one kind, or of its MULTI form. depth is the number of
-// parentheses around a list in the simple form.
-func parseWKT(s, kind string, depth, maxPoints int) (lists [][]geoPoint, ok bool) {
+// wktKind describes the text of one kind of geometry.
+type wktKind struct {
+	name      string
+	depth     int // the number of parentheses around a list of points
+	maxPoints int
+	takesZM   bool // points may have an altitude and a measure, which are ignored
+}
+
+// parseWKT returns the lists of points of a geometry of one kind, or of its MULTI form.
+func parseWKT(s string, kind wktKind) (lists [][]geoPoint, ok bool) {
+	depth := kind.depth
 	s, multi := strings.CutPrefix(strings.ToUpper(strings.TrimSpace(s)), "MULTI")
 	if multi {
 		depth++
 	}
-	body, ok := strings.CutPrefix(s, kind)
+	body, ok := strings.CutPrefix(s, kind.name)
 	if !ok {
 		return nil, false
+	}
+	numbers := 2
+	if kind.takesZM {
+		body = strings.TrimLeft(body, " ZM")
+		numbers = 4
 	}
 
 	var open, points int
@@ -92,9 +105,9 @@ func parseWKT(s, kind string, depth, maxPoints int) (lists [][]geoPoint, ok bool
 			start = i + 1
 		case ')':
 			if open == depth {
-				list, ok := parsePoints(body[start:i])
+				list, ok := parsePoints(body[start:i], numbers)
 				points += len(list)
-				if !ok || points > maxPoints {
+				if !ok || points > kind.maxPoints {
 					return nil, false
 				}
 				lists = append(lists, list)
@@ -112,11 +125,11 @@ func parseWKT(s, kind string, depth, maxPoints int) (lists [][]geoPoint, ok bool
 	return lists, open == 0 && len(lists) > 0
 }
 
-// parsePoints parses a list of the form x y, x y, ….
-func parsePoints(s string) (list []geoPoint, ok bool) {
+// parsePoints parses a list of the form x y, x y, …. A point may have up to the given count of numbers.
+func parsePoints(s string, numbers int) (list []geoPoint, ok bool) {
 	for pair := range strings.SplitSeq(s, ",") {
 		f := strings.Fields(pair)
-		if len(f) != 2 {
+		if len(f) < 2 || len(f) > numbers {
 			return nil, false
 		}
 		x, err1 := strconv.ParseFloat(f[0], 64)

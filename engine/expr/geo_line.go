@@ -97,7 +97,7 @@ func errLine(function, wkt string) *Error {
 
 // parseLine parses LINESTRING(x y, …) and MULTILINESTRING((x y, …), …). It returns nil if the text is invalid.
 func parseLine(wkt string) *line {
-	lists, ok := parseWKT(wkt, "LINESTRING", 1, MaxLinePoints)
+	lists, ok := parseWKT(wkt, wktKind{name: "LINESTRING", depth: 1, maxPoints: MaxLinePoints, takesZM: true})
 	if !ok {
 		return nil
 	}
