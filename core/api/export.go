@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -54,16 +53,17 @@ func (x *reader) export(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.exportRange(w, r, q.Get("table"), from, to, cmp.Or(q.Get("format"), "csv"))
+	format, err := readFormat(q, "csv")
+	if err != nil {
+		return nil, err
+	}
+	return x.exportRange(w, r, q.Get("table"), from, to, format)
 }
 
 // exportRange sends the rows between two times. A zero time leaves that end open.
 func (x *reader) exportRange(w http.ResponseWriter, r *http.Request, table string, from, to time.Time,
-	format string) (any, error) {
+	format resultFormat) (any, error) {
 	text, err := x.exportQuery(table, from, to)
-	if err == nil {
-		err = output.Check(format)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +71,9 @@ func (x *reader) exportRange(w http.ResponseWriter, r *http.Request, table strin
 	isStream := slices.ContainsFunc(x.listTables(), func(t engine.TableInfo) bool {
 		return t.Kind == ddl.KindStream && strings.EqualFold(t.Name, table)
 	})
+	if format.zone != nil && !isStream { // a table may have wall times, which only a query describes
+		return nil, errcode.Errorf(errcode.Invalid, "export: sheet_zone needs a stream; read %s with /v1/query", table)
+	}
 
 	// The response starts only with the first batch. Until then an error can still be sent as JSON.
 	var out output.Writer
@@ -81,9 +84,9 @@ func (x *reader) exportRange(w http.ResponseWriter, r *http.Request, table strin
 		}
 
 		if out == nil {
-			w.Header().Set("Content-Type", output.MediaType(format))
+			w.Header().Set("Content-Type", output.MediaType(format.name))
 			w.Header().Set("Cache-Control", "no-store")
-			if out, err = output.New(format, w, rows.Schema); err != nil {
+			if out, err = format.newWriter(w, rows.Schema, nil); err != nil {
 				return err
 			}
 		}

@@ -35,7 +35,7 @@ func (s *Server) importStep(w http.ResponseWriter, r *http.Request) (any, error)
 
 	if req.Do == catalog.ImportStored {
 		all := s.newReader(engine.Restriction{}, nil)
-		return all.exportRange(w, r, req.Stream, time.UnixMicro(req.From), time.UnixMicro(req.To+1), "parquet")
+		return all.exportRange(w, r, req.Stream, time.UnixMicro(req.From), time.UnixMicro(req.To+1), resultFormat{name: "parquet"})
 	}
 	return s.Catalog.Import(r.Context(), req)
 }

@@ -36,6 +36,7 @@ paths:
         - $ref: "#/components/parameters/range"
         - $ref: "#/components/parameters/describe"
         - $ref: "#/components/parameters/extend_last"
+        - $ref: "#/components/parameters/sheet_zone"
       responses:
         "200":
           $ref: "#/components/responses/Rows"
@@ -59,6 +60,7 @@ paths:
         - $ref: "#/components/parameters/range"
         - $ref: "#/components/parameters/describe"
         - $ref: "#/components/parameters/extend_last"
+        - $ref: "#/components/parameters/sheet_zone"
       requestBody:
         required: true
         content:
@@ -90,6 +92,7 @@ paths:
           in: query
           description: The file format.
           schema: {type: string, enum: [csv, sheet, jsonl, table, parquet, prometheus], default: csv}
+        - $ref: "#/components/parameters/sheet_zone"
       responses:
         "200":
           description: The rows. The connection is aborted if the export fails midway.
@@ -743,6 +746,11 @@ components:
       in: query
       description: Adds what the node knows about each column, such as its period.
       schema: {type: boolean}
+    sheet_zone:
+      name: sheet_zone
+      in: query
+      description: With format=sheet, writes timestamps in this time zone, with their offset. An export takes it only for a stream.
+      schema: {type: string}
     extend_last:
       name: extend_last
       in: query

@@ -44,11 +44,11 @@ type panel struct {
 	stopsEarly bool
 }
 
-// readPanel returns nil unless a request is for a chart, or has describe=true or extend_last=true.
+// readPanel returns nil unless a request is for a chart, or has describe=true, extend_last=true or sheet_zone.
 func readPanel(tables func() []engine.TableInfo, q url.Values, within *timeRange, now time.Time) *panel {
 	p := &panel{within: within, now: now, extend: q.Get("extend_last") == "true"}
 	switch {
-	case !isChart(q.Get("format")) && q.Get("describe") != "true" && !p.extend:
+	case !isChart(q.Get("format")) && q.Get("describe") != "true" && !p.extend && !q.Has("sheet_zone"):
 		return nil
 	case within != nil:
 		p.tables = within.tables
@@ -109,6 +109,14 @@ func (p *panel) describe(root plan.Node) {
 	if p.within == nil && readsSeries {
 		p.allTime = !p.selects
 	}
+}
+
+// columns describes the result. p may be nil.
+func (p *panel) columns() []semantics.Column {
+	if p == nil {
+		return nil
+	}
+	return p.Columns
 }
 
 // hasUTCDays reports whether the result depends on days that begin at midnight UTC.

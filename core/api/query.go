@@ -163,14 +163,12 @@ func (x *reader) query(w http.ResponseWriter, r *http.Request) (any, error) {
 	p := readPanel(x.listTables, r.URL.Query(), within, now)
 	dialect = p.observe(dialect)
 
-	format := r.URL.Query().Get("format")
-	if isChart(format) {
+	if isChart(r.URL.Query().Get("format")) {
 		return nil, x.queries.serveChart(w, r, dialect, text, p)
 	}
-	if format != "" {
-		if err := output.Check(format); err != nil {
-			return nil, err
-		}
+	format, err := readFormat(r.URL.Query(), "")
+	if err != nil {
+		return nil, err
 	}
 
 	a, err := x.queries.askWithin(r.Context(), dialect, text, within)
@@ -293,10 +291,10 @@ func setResultHeaders(w http.ResponseWriter, index uint64, rows int, kind string
 
 // sendRows streams a result, so that its whole text is never in memory. Without a format it writes one JSON object. It
 // fails only if the format cannot represent the rows, and nothing has been written then.
-func sendRows(w http.ResponseWriter, index uint64, rows *column.Batch, format string, p *panel) error {
-	if format != "" {
-		setResultHeaders(w, index, rows.Len, output.MediaType(format))
-		if err := output.Print(format, w, rows); errcode.Of(err) == errcode.Invalid {
+func sendRows(w http.ResponseWriter, index uint64, rows *column.Batch, format resultFormat, p *panel) error {
+	if format.name != "" {
+		setResultHeaders(w, index, rows.Len, output.MediaType(format.name))
+		if err := format.print(w, rows, p.columns()); errcode.Of(err) == errcode.Invalid {
 			return err
 		}
 		return nil // any other error means that the client has disconnected

@@ -111,8 +111,10 @@ func readBounds(q url.Values, now time.Time) (from, to time.Time, err error) {
 }
 
 // readZone returns the time zone of a request. It returns UTC if there is none, and also together with an error.
-func readZone(q url.Values) (*time.Location, error) {
-	name := cmp.Or(q.Get("zone"), "UTC")
+func readZone(q url.Values) (*time.Location, error) { return findZone(cmp.Or(q.Get("zone"), "UTC")) }
+
+// findZone returns UTC together with an error.
+func findZone(name string) (*time.Location, error) {
 	if place, ok := zone.Find(name); ok {
 		return place, nil
 	}

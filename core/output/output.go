@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"signalbox/engine/column"
@@ -46,7 +47,7 @@ func MediaType(format string) string {
 
 // New returns a writer. The header appears even when no row follows.
 func New(format string, w io.Writer, s *column.Schema) (Writer, error) {
-	base := lines{w: bufio.NewWriterSize(w, 64<<10), schema: s}
+	base := newLines(w, s)
 	switch format {
 	case "table":
 		return newTable(base), nil
@@ -83,6 +84,10 @@ type lines struct {
 	buf    []byte
 }
 
+func newLines(w io.Writer, s *column.Schema) lines {
+	return lines{w: bufio.NewWriterSize(w, 64<<10), schema: s}
+}
+
 func (l *lines) Close() error { return l.w.Flush() }
 
 // each calls fn for the listed rows of b, or for all of them if rows is nil.
@@ -109,12 +114,21 @@ func each(b *column.Batch, rows []int32, fn func(i int) error) error {
 type csvWriter struct {
 	lines
 	sheet bool
+	zones []*time.Location // by column; nil unless it is a local sheet
+}
+
+// NewLocalSheet returns a writer of the format sheet that shows the timestamps of each column in its zone, with the
+// offset: 2027-01-04 23:59:30-05:00. A column whose zone is nil holds wall times, which have no offset.
+func NewLocalSheet(w io.Writer, s *column.Schema, zones []*time.Location) (Writer, error) {
+	c, err := newCSV(newLines(w, s), true)
+	c.zones = zones
+	return c, err
 }
 
 const byteOrderMark = "\ufeff"
 
 func newCSV(l lines, sheet bool) (*csvWriter, error) {
-	c := &csvWriter{l, sheet}
+	c := &csvWriter{lines: l, sheet: sheet}
 	if sheet {
 		c.buf = append(c.buf, byteOrderMark...)
 	}
@@ -139,7 +153,7 @@ func (c *csvWriter) Write(b *column.Batch, rows []int32) error {
 				c.buf = append(c.buf, ',')
 			}
 			if col := b.Cols[j]; col != nil && !col.IsNull(i) {
-				c.buf = c.appendCell(c.buf, &b.Schema.Fields[j].Type, col, i)
+				c.buf = c.appendCell(c.buf, b, j, i)
 			}
 		}
 
@@ -150,12 +164,15 @@ func (c *csvWriter) Write(b *column.Batch, rows []int32) error {
 }
 
 // appendCell appends a value that is not NULL. The most common types are written without boxing them in a Datum.
-func (c *csvWriter) appendCell(dst []byte, t *column.Type, col *column.Column, i int) []byte {
+func (c *csvWriter) appendCell(dst []byte, b *column.Batch, j, i int) []byte {
+	t, col := &b.Schema.Fields[j].Type, b.Cols[j]
 	switch {
 	case t.Kind == column.String:
 		return c.appendString(dst, col.Str(i))
 	case t.Kind.IsIntegral():
 		return strconv.AppendInt(dst, col.I64[i], 10)
+	case t.Kind == column.Timestamp && c.zones != nil:
+		return appendLocalTime(dst, time.UnixMicro(col.I64[i]), c.zones[j])
 	case t.Kind == column.Timestamp && !c.sheet:
 		return text.AppendTimestamp(dst, col.I64[i])
 	case c.sheet && !t.Kind.IsNumeric():
@@ -165,6 +182,14 @@ func (c *csvWriter) appendCell(dst []byte, t *column.Type, col *column.Column, i
 		}
 	}
 	return text.AppendCSV(dst, *t, col.Datum(i))
+}
+
+func appendLocalTime(dst []byte, t time.Time, zone *time.Location) []byte {
+	const wall = "2006-01-02 15:04:05.999999"
+	if zone == nil {
+		return t.UTC().AppendFormat(dst, wall)
+	}
+	return t.In(zone).AppendFormat(dst, wall+"Z07:00")
 }
 
 // appendString appends s as a CSV field. For spreadsheets, a leading apostrophe keeps s from being read as a formula:

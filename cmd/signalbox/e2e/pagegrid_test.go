@@ -138,6 +138,9 @@ func TestGridsActOnWhatTheyShow(t *testing.T) {
 
 	t.Run("columns and digits", func(t *testing.T) {
 		b.shows(t, "/table/plans", "[id='rows:plans'] tr:first-child td", "a 12345.2 2027-01-04 23:59:30 2027 yes Edit")
+		if file := b.download(t, "plans.csv"); !strings.Contains(file, "a,12345.2,2027-01-04 23:59:30-05:00,2027,") {
+			t.Errorf("the download is not in the page's zone: %s", file)
+		}
 		peaks := "SELECT freezer, max(celsius) AS peak, max_by(time, celsius) AS peak_time, max(time) AS time FROM freezers GROUP BY freezer"
 		b.shows(t, "/sql?q="+url.QueryEscape(peaks), "table:has(#sql-rows) th", "freezer peak peak_time time")
 	})

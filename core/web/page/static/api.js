@@ -1,6 +1,7 @@
 // The public HTTP API, used as any other client would use it.
 import { request } from './connection.js';
 import { filtered } from './filter.js';
+import { inUTC, zoneName } from './format.js';
 
 // getText returns a successful response with its text, or throws the node's reason.
 export async function getText(path, options) {
@@ -53,7 +54,10 @@ export const fleetAge = (agents) => Math.min(60, Math.max(1, Math.round(agents /
 // queryNow asks for an answer of its own.
 export const queryNow = (sql) => get('v1/query?describe=true', { method: 'POST', body: sql });
 
-export const csvLink = (sql) => filtered('v1/query?format=sheet&q=' + encodeURIComponent(sql));
+// sheetFormat asks for CSV whose times read as they do on the page.
+export const sheetFormat = () => new URLSearchParams({ format: 'sheet', ...(!inUTC() && { sheet_zone: zoneName() }) });
+
+export const csvLink = (sql) => filtered(`v1/query?${sheetFormat()}&q=` + encodeURIComponent(sql));
 
 export const post = (path, body) => get(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
 

@@ -1,5 +1,5 @@
 // The SQL console: a query, its rows, and the queries that this browser asked before.
-import { get, getText, queryNow, tablesIn } from './api.js';
+import { get, getText, queryNow, sheetFormat, tablesIn } from './api.js';
 import { chart } from './chart.js';
 import { h, showMessage } from './dom.js';
 import { nothingDeclared } from './empty.js';
@@ -70,7 +70,7 @@ function completion(tables, functions) {
 // download saves the result of a query, or says why there is none.
 async function download(sql) {
   try {
-    const { text } = await getText('v1/query?format=sheet', { method: 'POST', body: sql });
+    const { text } = await getText('v1/query?' + sheetFormat(), { method: 'POST', body: sql });
     const href = URL.createObjectURL(new Blob(['\ufeff', text], { type: 'text/csv' })); // reading the text has removed the mark
     h('a', { href, download: 'query.csv' }).click();
     setTimeout(() => URL.revokeObjectURL(href), 60000);

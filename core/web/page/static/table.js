@@ -1,5 +1,5 @@
 // The list of tables, and the page of one table. What is searched, sorted and filtered is in the address, so that it can be shared.
-import { csvLink, get, query, queryNow, quoteName } from './api.js';
+import { csvLink, get, query, queryNow, quoteName, sheetFormat } from './api.js';
 import { overTime } from './chart.js';
 import { problemsOfTable, remarksOn } from './conditions.js';
 import { h } from './dom.js';
@@ -66,7 +66,7 @@ export async function tablePage(name, options) {
   // An export is streamed, so it has no size limit.
   const { bounds, instants = bounds } = currentRange();
   const csv = t.kind === 'stream' && t.time_series && !where && !options.has('by')
-    ? filtered('v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...instants }))
+    ? filtered(`v1/export?${sheetFormat()}&` + new URLSearchParams({ table: t.name, ...instants }))
     : (followsRange(t) ? rangeCSV : csvLink)(sql);
   return h('div', { class: 'page wide' }, followsRange(t) ? rangeHeading(title) : title, shapeNote(t), mapNote(t, tables),
     h('div', null, suspended, remarksOn(t, status)),
