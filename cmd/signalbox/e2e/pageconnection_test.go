@@ -4,7 +4,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"regexp"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -116,6 +121,57 @@ func TestPageSaysWhenItIsNotLive(t *testing.T) {
 	b.isDimmed(t, "-5")
 	relay.holds.Store(false)
 	b.isLive(t, "3")
+}
+
+func TestPageStaysLiveBesideSlowQueries(t *testing.T) {
+	suite.Part(t, "browser")
+	t.Parallel()
+	page := `page:
+  title: Cold
+  figures: [{title: Warmest, query: SELECT max(celsius) FROM freezer_now}, {title: Cut, query: SELECT 1 AS cut}]
+  charts:`
+	for i := range 6 {
+		page += fmt.Sprintf("\n    - {title: Chart %d, query: 'SELECT time, celsius + %[1]d AS slow FROM freezers'}", i)
+	}
+	c, send := shopOf(t, map[string]string{"cold.sql": coldRoom["cold.sql"], "page.yaml": page}, "freezers,freezer=F1 celsius=-17.5\n")
+
+	// The proxy holds the charts until they are released, and gives up on one figure.
+	var held sync.Map
+	release := make(chan struct{})
+	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.addrs[0]})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query().Get("q")
+		if strings.Contains(query, "AS cut") {
+			http.Error(w, "upstream request timeout", http.StatusGatewayTimeout)
+			return
+		}
+		if strings.Contains(query, "AS slow") {
+			held.Store(query, true)
+			select {
+			case <-release:
+			case <-r.Context().Done():
+			}
+		}
+		node.ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+
+	token := regexp.MustCompile(`sbx_\S+`).FindString(mustRun(t, "signalbox", "token", "create", "wall", "--core", c.url(0)))
+	b := openBrowser(t, proxy.URL+"/login.html#"+token)
+	b.contains(t, ".figure .bad", "upstream request timeout")
+	send("freezers,freezer=F1 celsius=-5\n")
+	b.isLive(t, "-5")
+
+	charts := 0
+	for range held.Range {
+		charts++
+	}
+	if charts >= 5 {
+		t.Errorf("%d charts and the event stream take all of the browser's connections", charts)
+	}
+
+	close(release)
+	b.until(t, `document.querySelectorAll('signalbox-chart:has(svg)').length === 6`)
 }
 
 func TestPageOutlastsARestartBehindNginx(t *testing.T) {

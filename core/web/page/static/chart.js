@@ -7,7 +7,7 @@ import { Lanes } from './chartlanes.js';
 import { legendTable, statisticsOf } from './chartlegend.js';
 import { pie } from './chartpie.js';
 import { Plot } from './chartplot.js';
-import { coverageLabel, coverageLines, details, nothing } from './coverage.js';
+import { ageNote, coverageLabel, coverageLines, details, nothing } from './coverage.js';
 import { h, morph } from './dom.js';
 import { duration, label, number, plural } from './format.js';
 import { lookOf, mapped, thresholdsOf, titleOf } from './look.js';
@@ -243,6 +243,7 @@ function notes(data, total, panel) {
     data.partial_series > 0 && `The total is lower where ${number(data.partial_series)} of the series had no data`,
     data.interval_ms > 0 && reduction(data),
     data.clock.note,
+    ageNote(data),
     utcDaysNote(data, panel.range),
     data.ownPeriod && 'The query sets the period',
     data.notice,

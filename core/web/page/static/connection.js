@@ -11,7 +11,11 @@ export const STALE_AFTER = 10000; // ms
 const DEADLINE = 8000; // ms, for a request that takes the node no time
 const WORK_DEADLINE = 300000; // for a query or a preview, which the node ends sooner by default
 const TAKES_WORK = /^v1\/(query|apply|receivers\/test)\b/;
-const PROXY_FAILURES = [502, 504];
+
+// A browser opens six connections to a node without TLS. The event stream takes one, and one stays free for the quick requests,
+// which would otherwise miss their deadline in the browser's queue. Charts leave one to the values of the page.
+const MAX_WORK = 4; // requests at a time
+const MAX_CHARTS = 3; // of those
 
 const indicator = document.getElementById('connection');
 const banner = document.getElementById('stale');
@@ -19,6 +23,7 @@ const banner = document.getElementById('stale');
 let pending = new AbortController(); // ends the requests under way
 let losses = 0;
 let current = Date.now(); // the page shows the state of this time, or a newer one
+let isDrawn = false;
 let paused = ''; // why the page is not refreshed
 let trouble = ''; // the last error since the page was current
 
@@ -38,10 +43,45 @@ function lose(reason) {
 /** @type {(reason: string) => Error} Nobody knows whether the node has received such a request. */
 const unanswered = (reason) => Object.assign(new Error(reason), { unanswered: true });
 
-/** @type {(path: string, options?: RequestInit) => Promise<{response: Response, text: string}>} fetch, with a deadline. */
+/** @typedef {{response: Response, text: string}} Answer */
+/** @typedef {{isChart: boolean, start: () => void}} Work */
+
+/** @type {Work[]} */ const waiting = [];
+/** @type {Set<Work>} */ const running = new Set();
+
+function startWork() {
+  while (running.size < MAX_WORK) {
+    const hasChartRoom = [...running].filter((work) => work.isChart).length < MAX_CHARTS;
+    const next = waiting.find((work) => !work.isChart) ?? (hasChartRoom ? waiting[0] : undefined);
+    if (!next) return;
+
+    waiting.splice(waiting.indexOf(next), 1);
+    running.add(next);
+    next.start();
+  }
+}
+
+/** @type {(path: string, options?: RequestInit) => Promise<Answer>} fetch, with a deadline. */
 export async function request(path, options = {}) {
   const shared = pending.signal;
-  const deadline = AbortSignal.timeout(TAKES_WORK.test(path) ? WORK_DEADLINE : DEADLINE);
+  if (!TAKES_WORK.test(path)) return send(path, options, shared, DEADLINE);
+
+  const { promise: turn, resolve: start } = Promise.withResolvers();
+  const work = { isChart: /[?&]format=chart\b/.test(path), start: () => start(null) };
+  waiting.push(work);
+  startWork();
+  await turn;
+  try {
+    return await send(path, options, shared, WORK_DEADLINE);
+  } finally {
+    running.delete(work);
+    startWork();
+  }
+}
+
+/** @type {(path: string, options: RequestInit, shared: AbortSignal, patience: number) => Promise<Answer>} */
+async function send(path, options, shared, patience) {
+  const deadline = AbortSignal.timeout(patience);
   let response, text;
   try {
     response = await fetch(path, { ...options, signal: AbortSignal.any([shared, deadline, options.signal ?? deadline]) });
@@ -52,13 +92,16 @@ export async function request(path, options = {}) {
     throw lose(deadline.aborted ? 'The node does not answer' : 'The node is unreachable');
   }
 
-  if (PROXY_FAILURES.includes(response.status)) throw lose(`The proxy cannot reach the node (HTTP status ${response.status})`);
+  // A proxy may also answer 504 because one query is too slow for it. That is the failure of this query alone.
+  const isCutOff = response.status === 502 || (response.status === 504 && patience === DEADLINE);
+  if (isCutOff) throw lose(`The proxy cannot reach the node (HTTP status ${response.status})`);
   return { response, text };
 }
 
 /** @type {(asOf: number, whyPaused: string) => void} The page now shows answers to requests that began at asOf or later. */
 export function noteDrawn(asOf, whyPaused) {
   current = asOf;
+  isDrawn = true;
   paused = whyPaused;
   trouble = '';
   showAge();
@@ -83,10 +126,11 @@ function showAge() {
   if (indicator.textContent !== text) indicator.textContent = text;
 
   // The warning is written once, so that a screen reader does not repeat it. The age beside it is hidden from those.
-  const warning = isStale ? `Not live. These values are from ${time(stamp)}. ${trouble || 'The node does not answer'}.` : '';
+  const values = isDrawn ? ` These values are from ${time(stamp)}` : '';
+  const warning = isStale ? `Not live. ${trouble || 'Waiting for the node'}.${values}` : '';
   const [sentence, age] = banner.children;
   if (sentence.textContent !== warning) sentence.textContent = warning;
-  age.textContent = isStale ? ago(stamp) + ' ago' : '';
+  age.textContent = isStale && isDrawn ? `(${ago(stamp)} ago)` : '';
 }
 setInterval(showAge, 500);
 

@@ -1,15 +1,19 @@
 // @ts-check
 // What a panel says about its time range. It goes by the node's report, because a range does not apply to every table.
 import { h } from './dom.js';
+import { time } from './format.js';
 import { currentRange, rangeName } from './range.js';
 /** @import { RangeReport, TableReport } from './types.js' */
 
-/** @typedef {{range?: RangeReport}} Reported The answer to a panel's query. */
+/** @typedef {{range?: RangeReport, asOf?: {at: number, oldFrom: number}}} Reported The answer to a panel's query. */
 
 const labels = { all: 'All time', static: 'All time', latest: 'Latest values' };
 
 /** @type {(answer: Reported) => boolean} */
 export const isRanged = ({ range }) => range?.covers === 'range';
+
+/** @type {(answer: Reported) => string} Dates the answer of a query that is too slow to be repeated as often as the page is drawn. */
+export const ageNote = ({ asOf }) => (Date.now() > asOf?.oldFrom ? 'as of ' + time(asOf.at) : '');
 
 /**
  * The time that an answer covers. It is empty if the query selects its own, or reads no table.

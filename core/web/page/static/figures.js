@@ -1,6 +1,6 @@
 // @ts-check
 // The tiles at the top of a dashboard: numbers, gauges and sparklines.
-import { coverageLabel, coverageLines, details, nothing } from './coverage.js';
+import { ageNote, coverageLabel, coverageLines, details, nothing } from './coverage.js';
 import { h } from './dom.js';
 import { ago, cellText, isNumber, number, plural, value } from './format.js';
 import { mapped, thresholdsOf, tone } from './look.js';
@@ -127,7 +127,7 @@ async function tiles(f, tables, link) {
   const trends = f.sparkline ? await sparklines(f, names) : [];
   const silentSince = f.per_row ? await silentSinceInAnswer(answer, tables) : () => undefined;
   const silent = f.per_row ? [] : await silentNotes(answer, tables);
-  const about = [...coverage(f, answer), ...silent, f.per_row && answer.rows.length > MAX_TILES && 'first ' + MAX_TILES]
+  const about = [...coverage(f, answer), ageNote(answer), ...silent, f.per_row && answer.rows.length > MAX_TILES && 'first ' + MAX_TILES]
     .filter((text) => text).join(' · ');
   const more = takesRange(f) && details(coverageLines(answer));
   const isCurrent = !takesRange(f) && !answer.all_time;

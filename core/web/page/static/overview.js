@@ -3,7 +3,7 @@ import { alertGrid } from './alertlist.js';
 import { withAnnotations } from './annotate.js';
 import { get, query, queryNow, quoteName, quoteText, tablesIn } from './api.js';
 import { chart, overTime } from './chart.js';
-import { coverageLabel, coverageLines, details, nothing } from './coverage.js';
+import { ageNote, coverageLabel, coverageLines, details, nothing } from './coverage.js';
 import { h } from './dom.js';
 import { addButton, changesLink, withEditButtons } from './editrow.js';
 import { nothingDeclared, whyEmpty } from './empty.js';
@@ -134,7 +134,7 @@ async function episodesCard() {
 }
 
 // subtitle adds to a note the time that a panel covers.
-const subtitle = ({ range }, answer, note) => [note, coverageLabel(answer, range)].filter((text) => text).join(' · ');
+const subtitle = ({ range }, answer, note) => [note, coverageLabel(answer, range), ageNote(answer)].filter((text) => text).join(' · ');
 
 const chartCard = (c) => (c.query ? h('section', { class: 'card' }, chart(c.query, c.title, { panel: c, headed: true }))
   : card(c.title, '', h('p', { class: 'prose' }, c.text)));

@@ -1,6 +1,7 @@
 // @ts-check
 // Loading panels: queries within the time range, how often they are repeated, and how their errors are shown.
 import { csvLink, get } from './api.js';
+import { STALE_AFTER } from './connection.js';
 import { h } from './dom.js';
 import { card } from './parts.js';
 import { rangeParams } from './range.js';
@@ -10,8 +11,17 @@ import { filtered } from './filter.js';
 const MAX_URL = 6000; // characters; proxies refuse more than 8 kB
 const REST = 10; // a request is not repeated for this many times its duration
 const MAX_TIMED = 500; // requests whose last duration is remembered
+const SLOW = 2000; // ms from which the page does not wait for a query that it repeats
 
-/** @type {Map<string, {response: Promise<any>, expires: number, request: AbortController}>} */
+/**
+ * @typedef {object} Entry
+ * @property {Promise<any>} response
+ * @property {number} expires It is Infinity while the query runs.
+ * @property {AbortController} request
+ * @property {Promise<any>} [standIn] The last response of a slow query. It is shown until the next one is there.
+ */
+
+/** @type {Map<string, Entry>} */
 const cache = new Map();
 addEventListener('redraw', () => cache.clear());
 
@@ -54,7 +64,8 @@ function send(url, signal) {
 }
 
 /**
- * Runs a query, unless it is running or ran recently. An expensive panel therefore refreshes less often.
+ * Runs a query, unless it is running or ran recently. An expensive panel therefore refreshes less often. Its response has
+ * the key asOf, with the time of the request and the time from which the panel must say that.
  * @param {Record<string, string> | string[][]} params
  * @param {(response: any) => number} [lifetime] How long a response is reused at least, in ms.
  */
@@ -63,21 +74,35 @@ export function throttled(params, lifetime = () => 0) {
   const begun = performance.now();
   if (begun - edited < MAX_SHARED_AGE) options.delete('age');
   const url = filtered('v1/query?' + options);
-  for (const [key, entry] of cache) if (entry.expires <= begun) cache.delete(key);
-  if (!cache.has(url)) {
-    const request = new AbortController();
-    const entry = { response: send(url, request.signal), expires: Infinity, request };
-    /** @param {number} least */
-    const keep = (least) => {
-      entry.expires = begun + Math.max(least, REST * usualDuration(url, performance.now() - begun));
-    };
-    entry.response.then((response) => keep(lifetime(response)), (error) => {
-      if (error.unanswered) entry.expires = 0;
-      else keep(0);
-    });
-    cache.set(url, entry);
-  }
-  return cache.get(url).response;
+  for (const [key, entry] of cache) if (entry.expires + (entry.standIn ? STALE_AFTER : 0) <= begun) cache.delete(key);
+
+  const last = cache.get(url);
+  if (!last || last.expires <= begun) cache.set(url, run(url, lifetime, last?.standIn));
+  const { standIn, response } = cache.get(url);
+  return standIn ?? response;
+}
+
+/** @type {(url: string, lifetime: (response: any) => number, standIn?: Promise<any>) => Entry} */
+function run(url, lifetime, standIn) {
+  const begun = performance.now();
+  const at = Date.now();
+  const request = new AbortController();
+  const entry = { response: send(url, request.signal), expires: Infinity, request, standIn };
+
+  /** @param {number} least */
+  const keep = (least) => {
+    const took = usualDuration(url, performance.now() - begun);
+    entry.expires = begun + Math.max(least, REST * took);
+    entry.standIn = took > SLOW ? entry.response : undefined;
+  };
+  entry.response.then((response) => {
+    response.asOf = { at, oldFrom: at + lifetime(response) + STALE_AFTER };
+    keep(lifetime(response));
+  }, (error) => {
+    if (error.unanswered) Object.assign(entry, { expires: 0, standIn: undefined });
+    else keep(0);
+  });
+  return entry;
 }
 
 const PARAMS_AND_QUOTED = /'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|`[^`]*`|--.*|\/\*[^]*?\*\/|(?<![\w:`]):(\w+)/g;

@@ -2,6 +2,7 @@
 import { csvLink, get, query, queryNow, quoteName, sheetFormat } from './api.js';
 import { overTime } from './chart.js';
 import { problemsOfTable, remarksOn } from './conditions.js';
+import { ageNote } from './coverage.js';
 import { h } from './dom.js';
 import { addButton, changesLink, withEditButtons } from './editrow.js';
 import { isNumber, isTime, label, number, plural, time } from './format.js';
@@ -93,7 +94,7 @@ async function rowsOf(t, { sql, where, options }, { tables, status, alerts }) {
   const step = rowsThatFit(t.columns);
   const limit = rowLimit(options, step);
   const run = followsRange(t) ? queryRange : t.edit_role ? queryNow : query;
-  const { rows, notice } = await run(sql + ' LIMIT ' + limit);
+  const { rows, notice, asOf } = await run(sql + ' LIMIT ' + limit);
   const count = rows.length < limit ? rows.length
     : (await run('SELECT count(*) FROM (SELECT 1 FROM ' + quoteName(t.name) + where + ' LIMIT ' + MOST_COUNTED + ')')).rows[0][0];
   const part = count > rows.length ? number(rows.length) + ' of ' + (count === MOST_COUNTED ? 'at least ' : '') : '';
@@ -101,7 +102,7 @@ async function rowsOf(t, { sql, where, options }, { tables, status, alerts }) {
   const columns = exactly(t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) })));
   const silentSince = await silentSinceInTable(t, tables, columns);
   const empty = () => (where ? ['No rows match. ', h('a', { href: tableLink(t.name) }, 'Clear the filters')] : whyEmpty(t, tables, status));
-  return [h('p', { class: 'soft', id: 'count' }, part + plural(count, 'row')), remark(unfilteredIn({ notice })),
+  return [h('p', { class: 'soft', id: 'count' }, part + plural(count, 'row')), remark(unfilteredIn({ notice })), remark(ageNote({ asOf })),
     rows.length === 0 ? h('p', { class: 'empty' }, empty())
       : tableGrid(t, ...withEditButtons(t, columns, rows), { marks: inAlarm(t, alerts, t.columns.map((c) => c.name)), silentSince }),
     addButton(t), changesLink(t),
