@@ -31,13 +31,15 @@ CREATE STREAMING TABLE van_now OPTIONS (state_ttl '1 day') AS SELECT van, max(ti
   map: {layers: [{title: Load, color: load, query: "SELECT van, lat, lon, load, time FROM van_now WHERE lat > 0"}]}`,
 }
 
-// vanHistory has two vans whose last reading is 12 minutes old: mute reports every 10 s, and hourly every hour.
+// vanHistory has two vans whose last reading is 12 minutes old: mute reports every 10 s, and hourly every hour,
+// in two messages.
 func vanHistory(now time.Time) string {
 	var lines strings.Builder
 	for i := 5; i >= 0; i-- {
 		last := now.Add(-12 * time.Minute)
 		fmt.Fprintf(&lines, "van,van=mute load=1i,lat=60,lon=24.1 %d\n", last.Add(time.Duration(-i)*10*time.Second).UnixNano())
 		fmt.Fprintf(&lines, "van,van=hourly load=2i,lat=60,lon=24.2 %d\n", last.Add(time.Duration(-i)*time.Hour).UnixNano())
+		fmt.Fprintf(&lines, "van,van=hourly load=2i,lat=60,lon=24.2 %d\n", last.Add(time.Duration(-i)*time.Hour-2*time.Second).UnixNano())
 		fmt.Fprintf(&lines, "van,van=moving load=3i,lat=60,lon=24.3 %d\n", now.Add(time.Duration(-i)*10*time.Minute).UnixNano())
 	}
 	return lines.String() + "van,van=lost load=0i,lat=0,lon=0\n"
@@ -56,7 +58,7 @@ func TestPageShowsWhichDevicesAreSilent(t *testing.T) {
 	suite.Part(t, "browser")
 	t.Parallel()
 	c, send := shopOf(t, trackedVans, vanHistory(time.Now()))
-	c.answers("SELECT count(*) FROM van", "19")
+	c.answers("SELECT count(*) FROM van", "25")
 	b := openBrowser(t, c.url(0))
 	b.do(t, chromedp.EmulateViewport(desktop, 1000))
 

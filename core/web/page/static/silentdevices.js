@@ -15,6 +15,7 @@ const MIN_LOOKBACK = 10 * MINUTE; // before a device's last reading
 const MAX_LOOKBACK = 26 * 60 * MINUTE; // enough for a daily reading
 const MAX_DEVICES = 25000;
 const DEVICES_PER_QUERY = 500;
+const MIN_MINUTES = 4; // with readings, from which the short search is trusted
 const REMEMBER = 60 * MINUTE; // an interval
 const PAUSE = 20000; // ms between two searches of a stream's history
 const PATIENCE = 1500; // ms that a page waits for such a search
@@ -33,29 +34,48 @@ const memories = new Map();
 /** @type {(row: any[]) => string} Of a row that has the key of a device, and then one more value. */
 const idOf = (row) => deviceID(row.slice(0, -1));
 
-/** @type {(stream: Table, keys: string[], devices: any[][], since: number) => Promise<Map<string, number>>} In ms, by deviceID. */
-async function meanIntervals(stream, keys, devices, since) {
+/** @typedef {{span: number, seconds: number, minutes: number}} Activity The ms from first to last, and how many of each have a reading. */
+
+/**
+ * Readings that are seconds apart may be parts of one report. So seconds count only if nearly every minute has a reading.
+ * @type {(activity?: Activity) => number | undefined} In ms.
+ */
+function intervalOf(activity) {
+  if (!(activity?.minutes > 1)) return undefined;
+
+  const { span, seconds, minutes } = activity;
+  const isSteady = minutes >= Math.max(MIN_MINUTES, (0.9 * span) / MINUTE);
+  return isSteady ? span / (seconds - 1) : Math.max(MINUTE, span / (minutes - 1));
+}
+
+/** @type {(stream: Table, keys: string[], devices: any[][], since: number) => Promise<Map<string, Activity>>} By deviceID. */
+async function activities(stream, keys, devices, since) {
   const time = quoteName(stream.time);
   const isText = stream.columns.find((c) => c.name === keys[0]).type === 'string'; // without a cast, storage can skip other devices
   const first = isText ? quoteName(keys[0]) : `CAST(${quoteName(keys[0])} AS STRING)`;
-  const q = `SELECT ${keys.map(quoteName).join(', ')}, (unix_millis(max(${time})) - unix_millis(min(${time})))`
-    + ` / nullif(approx_count_distinct(unix_seconds(${time})) - 1, 0) FROM ${quoteName(stream.name)}`
+  const q = `SELECT ${keys.map(quoteName).join(', ')}, unix_millis(max(${time})) - unix_millis(min(${time})),`
+    + ` approx_count_distinct(unix_seconds(${time})), approx_count_distinct(unix_seconds(${time}) div 60) FROM ${quoteName(stream.name)}`
     + ` WHERE ${time} >= timestamp_millis(${since}) AND ${first} IN (${devices.map((row) => quoteText(String(row[0]))).join(', ')})`
     + ' GROUP BY ALL';
 
   const { rows } = await throttled({ q }).catch(() => ({ rows: [] })); // history may be off, or too long to search
-  return new Map(rows.filter((row) => row.at(-1) !== null).map((row) => [idOf(row), row.at(-1)]));
+  return new Map(rows.map((row) => {
+    const [span, seconds, minutes] = row.slice(keys.length);
+    return [deviceID(row.slice(0, keys.length)), { span, seconds, minutes }];
+  }));
 }
 
 /** @type {(stream: Table, keys: string[], devices: any[][], memory: Memory) => Promise<void>} A row ends with its time. */
 async function measure(stream, keys, devices, memory) {
   const now = Date.now();
   const oldest = Math.min(...devices.map((row) => Date.parse(row.at(-1))));
-  const found = await meanIntervals(stream, keys, devices, oldest - MIN_LOOKBACK);
-  const rare = devices.filter((row) => !found.has(idOf(row))); // only these need the long search
-  const foundLater = rare.length > 0 ? await meanIntervals(stream, keys, rare, oldest - MAX_LOOKBACK) : new Map();
+  const found = await activities(stream, keys, devices, oldest - MIN_LOOKBACK);
+  const rare = devices.filter((row) => !(found.get(idOf(row))?.minutes >= MIN_MINUTES)); // only these need the long search
+  const foundLater = rare.length > 0 ? await activities(stream, keys, rare, oldest - MAX_LOOKBACK) : new Map();
 
-  for (const id of devices.map(idOf)) memory.intervals.set(id, { ms: found.get(id) ?? foundLater.get(id), until: now + REMEMBER });
+  for (const id of devices.map(idOf)) {
+    memory.intervals.set(id, { ms: intervalOf(foundLater.get(id) ?? found.get(id)), until: now + REMEMBER });
+  }
   memory.next = Date.now() + Math.max(PAUSE, 10 * (Date.now() - now));
 }
 
