@@ -161,3 +161,18 @@ receivers: [{name: hook, wait: 0s, match: [alertname=Warm], url: '` + hook.url +
 		t.Errorf("%d pages for the acknowledged alert, want 1", n)
 	}
 }
+
+func TestSilencingAWarningLeavesItsCriticalTwin(t *testing.T) {
+	suite.Part(t, "browser")
+	t.Parallel()
+	c, _ := shopOf(t, map[string]string{"cold.sql": coldRoom["cold.sql"], "rules.yaml": `groups: [{name: g, rules: [
+  {alert: Warm, from: freezers, expr: celsius > 0, by: [freezer], labels: {severity: warning}},
+  {alert: Warm, from: freezers, expr: celsius > 5, by: [freezer], labels: {severity: critical}}]}]`}, "freezers,freezer=F1 celsius=9\n")
+	b := openBrowser(t, c.url(0))
+
+	b.shows(t, "/alerts?q=severity%3Dwarning", "h2", "Active1 matching")
+	b.clickText(t, ".bulk label", "Select all 1")
+	b.clickText(t, ".bulk button", "Silence 1 alert")
+	b.clickText(t, "dialog button.main", "Silence")
+	b.shows(t, "/alerts?state=silenced", "#alerts [data-part=severity]", "warning")
+}

@@ -86,11 +86,12 @@ function checkbox(ids, name) {
 
 /** @param {Alert[]} selectable */
 function selectionBar(selectable) {
-  const selected = selectable.filter((a) => selection.has(a.id));
-  const amount = selected.length > 0 ? plural(selected.length, 'alert') : 'selected';
+  const selected = () => selectable.filter((a) => selection.has(a.id)); // it changes before the page is drawn again
+  const amount = () => (selected().length > 0 ? plural(selected().length, 'alert') : 'selected');
   /** @type {(text: string, open: () => void, kind?: string) => Element} */
-  const button = (text, open, kind) => h('button', { type: 'button', class: kind, disabled: selected.length === 0, onclick: open }, text);
+  const button = (text, open, kind) =>
+    h('button', { type: 'button', class: kind, disabled: selected().length === 0, onclick: () => selected().length > 0 && open() }, text);
   return h('div', { class: 'tools bulk' }, h('label', null, checkbox(selectable.map((a) => a.id)), 'Select all ' + number(selectable.length)),
-    button('Acknowledge ' + amount, () => acknowledge('Acknowledge ' + amount, selected), 'main'),
-    button('Silence ' + amount, () => silenceAlerts(selected)));
+    button('Acknowledge ' + amount(), () => acknowledge('Acknowledge ' + amount(), selected()), 'main'),
+    button('Silence ' + amount(), () => silenceAlerts(selected())));
 }

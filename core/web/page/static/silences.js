@@ -23,9 +23,9 @@ const anyOf = (name, values) => (values.length === 1 ? equal(name, values[0])
 /** @param {string} matcher */
 const fits = (matcher) => new Blob([matcher]).size <= MAX_MATCHER_BYTES;
 
-/** @type {(a: Alert) => string[][]} The labels that select exactly this alert. The last one differs between devices. */
+/** @type {(a: Alert) => string[][]} The labels that select exactly this alert. Two rules may differ only in their severity. */
 function labelsOf(a) {
-  const labels = [['alertname', a.rule], ['group', a.by.group ?? a.group], ...keysOf(a).filter(([name]) => name !== 'group')];
+  const labels = Object.entries({ alertname: a.rule, group: a.group, ...a.by });
   return labels.every(([name, v]) => LABEL_NAME.test(name) && name !== 'id' && fits(equal(name, v))) ? labels : [['id', a.id]];
 }
 
