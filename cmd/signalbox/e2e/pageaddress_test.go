@@ -69,8 +69,9 @@ func TestTheAddressIsTheView(t *testing.T) {
 	})
 
 	t.Run("with the header on UTC, days begin at midnight UTC", func(t *testing.T) {
-		b.open(t, "/?from=today")
+		b.open(t, "/?from=today&zone=Asia/Tokyo")
 		b.showUTC(t)
+		b.until(t, `location.hash === '#/?from=today&zone=UTC'`)
 		begins(t, "UTC", 0)
 	})
 

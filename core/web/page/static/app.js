@@ -7,13 +7,13 @@ import { listen, lossCount, noteDrawn, noteFailure, STALE_AFTER, stopListening }
 import { consolePage } from './console.js';
 import { h, morph } from './dom.js';
 import { fleetPage } from './fleet.js';
-import { inUTC, showUTC } from './format.js';
+import { inUTC, showUTC, zoneName } from './format.js';
 import { keyPage } from './key.js';
 import { allTemplates, findTemplate, readTemplates } from './look.js';
 import { overview } from './overview.js';
 import { isDark, noteTables, systemIsDark } from './parts.js';
 import { pipelinePage } from './pipeline.js';
-import { checkRange, currentRange, keepRange, setDefaultRange } from './range.js';
+import { checkRange, currentRange, keepRange, moveCalendar, setDefaultRange } from './range.js';
 import { tableList, tablePage } from './table.js';
 import { showFilters } from './filterbar.js';
 import { grant, loadRole } from './session.js';
@@ -202,7 +202,9 @@ function drawAgain() {
 }
 
 zone.onclick = () => {
+  const before = zoneName();
   showUTC(!inUTC());
+  moveCalendar(before);
   drawAgain();
 };
 theme.onclick = () => {

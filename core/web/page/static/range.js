@@ -186,6 +186,12 @@ export function setRange(bounds) {
   location.hash = withRange(location.hash, bounds);
 }
 
+/** @param {string} before The zone that was shown until now. A calendar range that had its days follows the switch. */
+export function moveCalendar(before) {
+  const { bounds, explicit } = currentRange();
+  if (explicit && bounds.zone === before && !dashboardZone) setRange({ ...bounds, zone: zoneName() });
+}
+
 /**
  * Adds the filters to an address, and the selected range if it has none. The page of a device also takes over the range
  * that the dashboard declares.
