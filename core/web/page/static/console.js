@@ -29,7 +29,7 @@ function draftOver(sql) {
 export async function consolePage(_, options) {
   const sql = options.get('q') ?? '';
   const [tables, functions] = await Promise.all([get('v1/tables?age=1'), functionNames()]);
-  const answer = sql ? await rowsOf(sql) : null;
+  const answer = sql ? await rowsOf(sql, functions) : null;
   return h('div', { class: 'page wide' }, h('h1', null, 'SQL'),
     h('section', { class: 'card' }, editor(sql, tables, functions), tables.length > 0 ? names(tables) : nothingDeclared()), answer, history(sql));
 }
@@ -110,13 +110,23 @@ function editor(sql, tables, functions) {
       h('button', { type: 'button', class: 'button', onclick: () => field.value.trim() && download(field.value) }, 'Download CSV')));
 }
 
-async function rowsOf(sql) {
+// ownFunctions adds the declared functions to the error about an unknown one. The node suggests only built-in ones.
+function ownFunctions(error, functions) {
+  const typed = error.message.match(/there is no function (\w+)/)?.[1].toLowerCase();
+  if (!typed || functions.length === 0) return null;
+
+  const alike = (name) => [...typed].filter((letter, i) => name[i] === letter).length;
+  const nearest = functions.toSorted((a, b) => alike(b) - alike(a)).slice(0, MAX_HINTS);
+  return h('p', null, 'Your own functions include ', nearest.map((name) => name + ')').join(', '), '.');
+}
+
+async function rowsOf(sql, functions) {
   const begun = performance.now();
   let answer;
   try {
     answer = await queryNow(sql);
   } catch (error) {
-    return h('section', { class: 'card bad', role: 'alert', id: 'sql-error' }, error.message);
+    return h('section', { class: 'card bad', role: 'alert', id: 'sql-error' }, error.message, ownFunctions(error, functions));
   }
   const took = Math.round(performance.now() - begun);
   remember(sql);
