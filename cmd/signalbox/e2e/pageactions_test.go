@@ -143,7 +143,7 @@ receivers: [{name: hook, wait: 0s, match: [alertname=Warm], url: '` + hook.url +
 	}
 	b.open(t, "/alerts")
 	b.clickText(t, ".bulk label", "Select")
-	b.clickText(t, ".bulk button", "Acknowledge")
+	b.clickText(t, ".bulk button", "Acknowledge 1 alert")
 	confirm()
 	b.clickText(t, "main .heading button", "New silence")
 	b.fill(t, "match", "alertname=Warm")
