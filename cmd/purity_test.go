@@ -42,7 +42,8 @@ var pure = []string{
 var pureIn = map[string][]string{
 	"engine/expr":       {"github.com/cespare/xxhash/v2"}, // XXH64, which Spark uses; XXH3 is another function
 	"internal/textfile": {"golang.org/x/text/encoding", "golang.org/x/text/encoding/unicode", "golang.org/x/text/transform"},
-	"internal/yamlfile": {"github.com/goccy/go-yaml", "github.com/goccy/go-yaml/ast", "github.com/goccy/go-yaml/parser"},
+	"internal/yamlfile": {"github.com/goccy/go-yaml", "github.com/goccy/go-yaml/ast", "github.com/goccy/go-yaml/parser",
+		"github.com/goccy/go-yaml/lexer", "github.com/goccy/go-yaml/token"},
 }
 
 // clock is what of package time the engine may not use (LoadLocation reads the zone files of the machine), under any import name, methods included.

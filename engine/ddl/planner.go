@@ -477,7 +477,7 @@ func (p *planner) Names() []string {
 			out = append(out, d.name)
 		}
 	}
-	return append(out, slices.Sorted(maps.Keys(p.views))...)
+	return append(out, slices.Sorted(maps.Keys(p.views))...) // unordered: sorted here
 }
 
 // recordingCatalog wraps a catalog and records the relations that the analyser finds in it, which are those that the query
