@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -74,6 +75,29 @@ func TestFoldKeepsItsStateWhenAStepFails(t *testing.T) {
 			t.Errorf("%s: %s", edit, steps)
 		}
 	}
+}
+
+func TestFoldRejectsAFailedStepInARecomputedTable(t *testing.T) {
+	e := newEngine(t, engine.DefaultOptions(),
+		"CREATE STREAMING TABLE latest AS SELECT bus, max_by(passengers, time) AS p FROM STREAM bus GROUP BY bus",
+		"CREATE STREAMING TABLE q AS SELECT bus, fold(0L, s -> s + 10 DIV p) OVER (ORDER BY bus) AS s FROM STREAM latest")
+	out := apply(t, e, busInput(1, 1,
+		busRow{bus: "a", passengers: i64(1)}, busRow{bus: "b", passengers: i64(0)}, busRow{bus: "c", passengers: i64(2)}))
+
+	checkAnswers(t, e, map[string]string{"SELECT * FROM q ORDER BY bus": "a,10;c,15"})
+	if len(out.Rejected) != 1 {
+		t.Errorf("rejected: %v", out.Rejected)
+	}
+}
+
+func TestFoldPaysForItsSteps(t *testing.T) {
+	const table = "CREATE STREAMING TABLE %s AS SELECT fold(0, s -> length(repeat(bus, %d))) OVER (ORDER BY time) AS s FROM STREAM bus"
+	opt := engine.DefaultOptions()
+	opt.MaxCost = 8 << 20
+	e := newEngine(t, opt, fmt.Sprintf(table, "cheap", 1), fmt.Sprintf(table, "dear", 1<<20))
+
+	apply(t, e, busInput(1, 1, slices.Repeat([]busRow{{t: second, bus: "a"}}, 40)...))
+	checkAnswers(t, e, map[string]string{"SELECT name FROM `$declarations` WHERE suspended IS NOT NULL": "dear"})
 }
 
 func TestNewSQLWaitsForItsLevel(t *testing.T) {

@@ -39,8 +39,9 @@ func bindFold(c *call) (Func, error) {
 
 	text := expr.NewLiteral(column.Of(column.String), column.Str(step.String()))
 	c.args = append([]expr.Expr{start, text}, captured...)
+	nodes := expr.Size(step)
 	return c.fn(t, func() Accumulator {
-		a := &foldAcc{step: step, values: newCells(t)}
+		a := &foldAcc{step: step, nodes: nodes, values: newCells(t)}
 		a.state = state{&a.started, &a.values}
 		return a
 	})
@@ -67,6 +68,9 @@ type foldAcc struct {
 	step  expr.Expr
 	input column.Batch
 	ctx   expr.Context
+
+	nodes int   // the size of step
+	cost  int64 // of the steps since the last call of TakeCost
 }
 
 func (a *foldAcc) Add(ctx *expr.Context, groups []int32, args []*column.Column, sel []int32) {
@@ -99,6 +103,7 @@ func (a *foldAcc) advance(g int32, args []*column.Column, row int32) *expr.Error
 	}
 
 	after := a.step.Eval(&a.ctx, &a.input, nil)
+	a.cost += a.ctx.Cost() + costOfStepNode*int64(a.nodes)
 	if len(a.ctx.Errors) > 0 {
 		return a.ctx.Errors[0].Err
 	}
@@ -109,6 +114,18 @@ func (a *foldAcc) advance(g int32, args []*column.Column, row int32) *expr.Error
 	a.values.set(g, after, 0)
 	a.started[g] = true
 	return nil
+}
+
+// costOfStepNode is the cost of one node of a step, which is evaluated for one row at a time.
+const costOfStepNode = 64
+
+// TakeCost returns what the steps of a fold have cost since the last call, in the units of expr.MaxRowCost. It returns 0
+// for any other accumulator.
+func TakeCost(a Accumulator) (cost int64) {
+	if f, ok := a.(*foldAcc); ok {
+		cost, f.cost = f.cost, 0
+	}
+	return cost
 }
 
 // Merge copies a state into an empty group. Two states cannot be combined.

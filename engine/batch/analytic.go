@@ -55,12 +55,13 @@ func (x *run) analyticPart(n *plan.Analytic, in *column.Batch, optional optional
 	// args has the arguments of all calls in sequence, and each call consumes its own.
 	allArgs := args
 	var more []*column.Column
+	failures := new(expr.Context)
 	for i := range n.Calls {
 		c := &n.Calls[i]
 		out := column.New(c.Type, in.Len)
 		out.Resize(in.Len)
 		for _, p := range parts {
-			x.over(c, p, args[:len(c.Args)], out)
+			x.over(c, p, args[:len(c.Args)], out, failures)
 		}
 		args = args[len(c.Args):]
 		more = append(more, out)
@@ -70,7 +71,12 @@ func (x *run) analyticPart(n *plan.Analytic, in *column.Batch, optional optional
 		// This recurses only once, because in extended no last reading lies before the open end.
 		return x.analyticPart(n, extended, optional)
 	}
-	return withColumns(n.Out, in, more...)
+
+	out := withColumns(n.Out, in, more...)
+	if len(failures.Errors) > 0 {
+		return take(out, x.refuse(failures, in))
+	}
+	return out
 }
 
 // sortPartitions sorts the rows of each partition and finds the rows that tie.
@@ -133,10 +139,10 @@ func (p *partition) moveTopRanksFirst() []int32 {
 }
 
 // over computes one function over one partition.
-func (x *run) over(c *plan.AnalyticCall, p *partition, args []*column.Column, out *column.Column) {
+func (x *run) over(c *plan.AnalyticCall, p *partition, args []*column.Column, out *column.Column, failures *expr.Context) {
 	switch {
 	case c.Func != nil:
-		x.overFrame(c, p, args, out)
+		x.overFrame(c, p, args, out, failures)
 		return
 	case c.Name == "lag" || c.Name == "lead":
 		p.shift(c, args, out)
@@ -268,8 +274,9 @@ func (p *partition) nth(c *plan.AnalyticCall, args []*column.Column, out *column
 	}
 }
 
-// overFrame computes an aggregate over the frame of each row; a frame that only grows is folded once.
-func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Column, out *column.Column) {
+// overFrame computes an aggregate over the frame of each row; a frame that only grows is folded once. It adds the
+// rows whose step of fold fails to failures.
+func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Column, out *column.Column, failures *expr.Context) {
 	acc := c.Func.New()
 	acc.Grow(1)
 	zeros := make([]int32, len(p.rows))
@@ -288,7 +295,9 @@ func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Colum
 			haveTo = from
 		}
 		if to > haveTo {
-			x.addRows(acc, p.rows[haveTo:to], zeros, args)
+			if err := x.addRows(acc, p.rows[haveTo:to], zeros, args); err != nil && c.Name == "fold" {
+				failures.Fail(r, err)
+			}
 			haveTo = to
 		}
 
@@ -301,18 +310,22 @@ func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Colum
 }
 
 // addRows adds rows to group 0 of acc, and polls for an interrupt between chunks. zeros must be at least as long as
-// rows.
-func (x *run) addRows(acc agg.Accumulator, rows, zeros []int32, args []*column.Column) {
+// rows. It returns the first failure, unless that ends the run.
+func (x *run) addRows(acc agg.Accumulator, rows, zeros []int32, args []*column.Column) (first *expr.Error) {
 	for len(rows) > 0 {
 		x.guard.checkInterrupt()
 		n := min(len(rows), evalRows)
 		ctx := &expr.Context{Geometries: &x.shapes}
 		acc.Add(ctx, zeros[:n], args, rows[:n])
-		if len(ctx.Errors) > 0 && x.opt.Strict {
-			panic(stop{ctx.Errors[0].Err})
+		if len(ctx.Errors) > 0 && first == nil {
+			first = ctx.Errors[0].Err
+		}
+		if first != nil && x.opt.Strict {
+			panic(stop{first})
 		}
 		rows = rows[n:]
 	}
+	return first
 }
 
 // frame returns the positions [from, to) that the frame of position i covers.

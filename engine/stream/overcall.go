@@ -124,6 +124,14 @@ func (c *overCall) running(ctx *expr.Context, acc agg.Accumulator, g int32, rows
 		}
 		acc.Add(ctx, c.gids, c.args, part)
 		c.result(ctx, acc, g, part)
+
+		// Any number of rows may be peers, so the caller's check between two sets of them does not bound the steps.
+		if cost := agg.TakeCost(acc); cost > 0 {
+			c.p.cost += cost
+			if c.p.overBudget() {
+				return
+			}
+		}
 	}
 }
 
