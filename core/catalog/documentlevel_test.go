@@ -6,14 +6,15 @@ import (
 	"signalbox/engine/ddl"
 )
 
-func TestInputChecksNeedUpgradedNodes(t *testing.T) {
+func TestAgentSettingsNeedUpgradedNodes(t *testing.T) {
 	for keys, needed := range map[string]int{
 		`linger: 2s`:         6,
 		`left_out: [uptime]`: 7,
-		`mappings: [{topic: "{id}", columns: [{name: id, from: "{id}", empty: keep}]}]`: 7,
+		`mappings: [{topic: "{id}", columns: [{name: id, from: "{id}", empty: keep}]}]`:                          7,
+		`reduce: {sql: "CREATE STREAMING TABLE t AS SELECT fold(0, n -> n) OVER (ORDER BY time) FROM STREAM s"}`: 10,
 	} {
 		docs := []ddl.Document{{Kind: ddl.KindAgentConfig, Name: "all", Text: "name: all\nmatch: [bus1]\n" + keys}}
-		for level := 6; level <= 7; level++ {
+		for level := 6; level <= 10; level++ {
 			c := Catalog{Level: func() int { return level }}
 			if err := c.checkDocumentLevel(docs); (err != nil) != (level < needed) {
 				t.Errorf("%s at level %d: %v", keys, level, err)

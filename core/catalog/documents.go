@@ -124,6 +124,10 @@ func (c *Catalog) checkDocumentLevel(docs []ddl.Document) error {
 			return errcode.Errorf(errcode.Conflict, "the agent config %s declares a view, which needs feature "+
 				"level %d: finish the upgrade of all nodes", d.Name, feature.Views.Level())
 		}
+		if !features.Has(feature.Folds) && fleet.CallsFold(d) {
+			return errcode.Errorf(errcode.Conflict, "the agent config %s calls fold, which needs feature "+
+				"level %d: finish the upgrade of all nodes", d.Name, feature.Folds.Level())
+		}
 
 		if d.Kind == ddl.KindReceiver && !features.Has(feature.ReceiverPayloads) && notify.ShapesOutput(d) {
 			return errcode.Errorf(errcode.Conflict, "the receiver %s has topic, payload or headers, which need "+

@@ -122,6 +122,32 @@ func TestAnEditOfAnOldPlanGetsCorrections(t *testing.T) {
 	}
 }
 
+// Only the table with fold leaves the level that the last release can read.
+func TestFoldRunsThroughPowerCuts(t *testing.T) {
+	const (
+		view  = "CREATE VIEW samples AS SELECT * FROM STREAM can;"
+		count = "SELECT time, fold(0L, n -> n + 1) OVER (ORDER BY time) AS n FROM STREAM samples"
+	)
+	other := canSQL + table("other", formatsSQL)
+	g := newRig(t, 1, other)
+	g.edit(other + view + table("t", count))
+	for range 3 {
+		g.drive(5)
+		g.work()
+		g.powerCut(0)
+	}
+
+	g.work()
+	for _, v := range g.worker.machine.versions {
+		if isNewer := v.engine.Level() > reducesql.RunLevel; isNewer != (v.Name == "t") {
+			t.Errorf("%s runs at level %d", v.Name, v.engine.Level())
+		}
+	}
+	if got := g.finish(); len(got.rows["t"]) != 15 || slices.Max(got.counts["t"]) != 15 || g.View().Uncorrected != "" {
+		t.Error(got.rows["t"], g.View().Uncorrected)
+	}
+}
+
 func TestSQLThatCannotBeCorrectedKeepsRunning(t *testing.T) {
 	const total = ", count(*) OVER (ORDER BY time) AS n"
 	for query, want := range map[string]string{

@@ -29,6 +29,12 @@ func Declares[T sql.Statement](d ddl.Document) bool {
 	})
 }
 
+// CallsFold reports whether a document is an agent config that calls fold in reduce.sql.
+func CallsFold(d ddl.Document) bool {
+	var c config
+	return Reduces(d) && document.Decode(d, &c) == nil && reducesql.CallsFold(c.Settings.Reduce.SQL)
+}
+
 // expandFunctions replaces the function calls in a config's reduce.sql with their bodies. After an error, the config is
 // unchanged.
 func (c *config) expandFunctions(catalog *ddl.Catalog) error {

@@ -211,7 +211,7 @@ func readersOf(core *ddl.Catalog, stream *ddl.Relation) (readers []string) {
 // Trial runs the SQL over recent readings. It returns an error if the SQL reads a column that they lack, fails on all
 // samples of a stream, or costs too much. It converts the readings' nanosecond times to µs in place.
 func (p *Program) Trial(readings []*column.Batch, mappings []decode.Mapping) error {
-	e := engine.New(EngineOptions(RunLevel))
+	e := engine.New(EngineOptions(levelFor(p.script, RunLevel)))
 	if e.Execute(p.script) != nil { // see Program.Uncorrected
 		e = engine.New(EngineOptions(CheckLevel))
 		if err := e.Execute(p.script); err != nil {

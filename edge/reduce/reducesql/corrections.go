@@ -9,9 +9,10 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/engine/sql"
 )
 
-// The two feature levels of an agent's SQL.
+// The feature levels of an agent's SQL.
 const (
 	// CheckLevel is the level at which Compile plans the SQL. It decides which SQL is accepted and which columns a table
 	// sends. The core replicates both decisions, and agents of earlier releases must agree with them. Those releases
@@ -21,7 +22,31 @@ const (
 	// RunLevel is the level at which the SQL runs. It must not exceed the level of the last release, so that an agent
 	// that is rolled back can read its checkpoint.
 	RunLevel = 9
+
+	// foldLevel replaces both levels for SQL that calls fold, which no earlier release can run.
+	foldLevel = 10
 )
+
+// CallsFold reports whether a script calls fold. It leaves syntax errors to Compile.
+func CallsFold(script string) (calls bool) {
+	statements, _ := sql.ParseScript(script)
+	for _, st := range statements {
+		sql.Walk(st, func(n sql.Node) bool {
+			c, ok := n.(*sql.Call)
+			calls = calls || (ok && c.Name == "fold" && c.Over != nil)
+			return !calls
+		})
+	}
+	return calls
+}
+
+// levelFor returns the level for a script that would otherwise have the usual one.
+func levelFor(script string, usual int) int {
+	if CallsFold(script) {
+		return foldLevel
+	}
+	return usual
+}
 
 // EngineOptions returns the options of an engine that runs a Table. Windows have no lateness, as in replay.
 func EngineOptions(level int) engine.Options {
@@ -39,7 +64,7 @@ func planScript(script string, level int) (*ddl.Catalog, error) {
 
 // planCorrected plans the table at RunLevel. It returns an error if the table cannot have that plan.
 func (t *Table) planCorrected() (*ddl.Catalog, error) {
-	catalog, err := planScript(t.Script, RunLevel)
+	catalog, err := planScript(t.Script, levelFor(t.Script, RunLevel))
 	if refusal, ok := errors.AsType[*expr.Error](err); ok { // its position is in t.Script, which the user has not written
 		return nil, errors.New(refusal.Message)
 	}
@@ -59,7 +84,7 @@ func (t *Table) PlanLevel() int {
 	if _, err := t.corrected(); err != nil {
 		return CheckLevel
 	}
-	return RunLevel
+	return levelFor(t.Script, RunLevel)
 }
 
 // Uncorrected returns a message about the first table that cannot be planned at RunLevel, or "" if there is none.

@@ -56,7 +56,7 @@ func Compile(setting wire.Reduce) (*Program, error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.catalog, err = planScript(script, CheckLevel); err != nil {
+		if p.catalog, err = planScript(script, levelFor(script, CheckLevel)); err != nil {
 			return nil, err
 		}
 		p.script = script
