@@ -11,8 +11,10 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/ddl/inline"
 	"signalbox/engine/ddl/scope"
 	"signalbox/engine/expr"
+	"signalbox/engine/sql"
 	"signalbox/internal/errcode"
 )
 
@@ -81,6 +83,33 @@ const (
 // hides reports whether the caller has a scope that does not allow it to see a table.
 func (c queryCatalog) hides(t table) bool {
 	return c.access.Granted() && (t.sharing == private || (t.sharing == byRows && !c.access.Sees(t.of.Relation)))
+}
+
+// checkViews refuses the views in a query that do not exist under a scope. A view exists if it reads tables, and the
+// scope has all of them. One that reads none is a table of constants, which no scope has listed.
+func (c queryCatalog) checkViews(q *sql.Query) error {
+	if !c.access.Granted() {
+		return nil
+	}
+
+	checked := map[string]bool{}
+	for _, use := range inline.TablesIn(q) {
+		name := strings.ToLower(use.Name)
+		if v := c.cat.View(name); v != nil && !checked[name] && !c.showsView(v) {
+			return ddl.Errorf(use.Pos, "TABLE_OR_VIEW_NOT_FOUND", "there is no stream or table `%s`", use.Name)
+		}
+		checked[name] = true
+	}
+	return nil
+}
+
+func (c queryCatalog) showsView(v *sql.CreateView) bool {
+	expanded, _, err := c.cat.Expand(v.Query, c)
+	if err != nil {
+		return false
+	}
+	tables := inline.TablesIn(expanded)
+	return len(tables) > 0 && !slices.ContainsFunc(tables, func(t *sql.Table) bool { return c.find(t.Name) == nil })
 }
 
 var errScoped = errcode.Errorf(errcode.Invalid,

@@ -170,6 +170,9 @@ func (e *Engine) newQueryCatalog(d Dialect) (c queryCatalog, err error) {
 // planText parses and plans a read-only query. now is the value of now(), in µs.
 func planText(text string, d Dialect, c queryCatalog, now int64) (*plan.Query, error) {
 	q, err := c.parse(text)
+	if err == nil {
+		err = c.checkViews(q)
+	}
 	if err != nil {
 		return nil, err
 	}

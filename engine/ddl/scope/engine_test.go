@@ -94,6 +94,24 @@ func TestADepotSeesOnlyItsOwnRows(t *testing.T) {
 	}
 }
 
+func TestADepotSeesOnlyViewsOfItsTables(t *testing.T) {
+	e := run(change(tagged+`;
+		CREATE VIEW rates AS SELECT * FROM VALUES ('2', 7) AS r(depot, n);
+		CREATE VIEW own AS SELECT t.n FROM t CROSS JOIN rates;
+		CREATE VIEW other AS SELECT n FROM placed`, "rows: {t: id}"), overlapping)
+
+	for view, want := range map[string]string{"own": "60", "rates": "no stream or table `rates`", "other": "no stream or table `other`"} {
+		query, err := e.PrepareIn(engine.Dialect{Restriction: depot1}, "SELECT sum(n) FROM "+view)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(must(must(e.View(query)).Run(engine.QueryLimits{})).Cols[0].I64[0])
+		}
+		if !strings.HasSuffix(got, want) {
+			t.Errorf("%s: %s, want %s", view, got, want)
+		}
+	}
+}
+
 func TestADepotSeesOnlyItsOwnAlerts(t *testing.T) {
 	for _, c := range []struct{ group, rule, column, want string }{
 		{"homes", "A", "home", "1"},
