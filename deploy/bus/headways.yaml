@@ -1,6 +1,6 @@
 # The dispatcher's dashboard. Load it with arrivals.sql.
 page:
-  name: headways
+  name: service # sorts after main, which stays the overview
   title: Headways
   range: 1h
   columns_of: [headways]
