@@ -150,6 +150,30 @@ max_by(n - 100, time) FILTER (WHERE n >= 100) AS w FROM STREAM door GROUP BY bus
 	}
 }
 
+func TestASlowBacklogCompletesThePastOfLatestValues(t *testing.T) {
+	const channels = `CREATE STREAMING TABLE t AS SELECT bus, max(time) AS time, max_by(n, time) FILTER (WHERE n < 100) AS v,
+max_by(n - 100, time) FILTER (WHERE n >= 100) AS w FROM STREAM door GROUP BY bus;`
+	for inTunnel, want := range map[int64]int{2: 0, 8: 1} {
+		w := sourceNetwork(t, engine.Level, channels, "from: t, expr: v > w")
+		l := w.links[0]
+		w.read(l, 109)
+		w.read(l, 7)
+		l.down = true
+		w.read(l, inTunnel)
+		w.pass(70)
+
+		l.down, l.capacity = false, 0
+		w.read(l, 102)
+		w.read(l, 1)
+		w.pass(70)
+		l.capacity = 1
+		w.pass(3)
+		if w.fired != want {
+			t.Errorf("v became %d: %+v", inTunnel, w.transitions)
+		}
+	}
+}
+
 func TestARuleWithoutByIsJudgedPerDevice(t *testing.T) {
 	for keys, want := range map[string][]string{
 		"from: door":   {"b0 firing"},

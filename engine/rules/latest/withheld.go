@@ -11,7 +11,8 @@ import (
 // values for them. Together with the live values, they may describe a state that the device never had. A rule that
 // judges such a column gets the version only when the backlog has supplied the column.
 
-// Bounds of the wait of a stale version. Beyond them, it gets the values that the backlog has supplied so far.
+// Bounds of the wait for a column that is still stale. Beyond them, the column gets the value that the backlog has supplied
+// so far, so that a person hears of the device's current state. Versions of its past keep waiting.
 const (
 	maxWithheld     = 256            // versions per key
 	maxWithheldTime = 60 * 1_000_000 // µs
@@ -39,7 +40,7 @@ func (r *Recorder) withhold(v *Versions, lanes []string, times func(i int) int64
 
 	for i, key := range lanes {
 		x := r.Lanes.byKey[key]
-		if key == "" || (v.stale[i] == 0 && x.withheld == nil) {
+		if key == "" || (v.stale[i] == 0 && len(x.withheld) == 0) {
 			continue
 		}
 
@@ -59,12 +60,8 @@ func (r *Recorder) withhold(v *Versions, lanes []string, times func(i int) int64
 func (r *Recorder) Release() {
 	var keys []string
 	for key, x := range r.Lanes.byKey { // unordered: sorted below
-		if x.table != r.Table || x.fresh == allFresh {
-			continue
-		}
-
-		tooLong := len(x.withheld) >= maxWithheld || (len(x.withheld) > 0 && r.Lanes.now-x.since > maxWithheldTime)
-		if tooLong || (x.overtaken && !r.Owes(x.agent, x.since)) {
+		waits := x.overtaken && (x.fresh != allFresh || len(x.withheld) > 0)
+		if x.table == r.Table && waits && (r.waitedTooLong(&x) || !r.Owes(x.agent, x.since)) {
 			keys = append(keys, key)
 		}
 	}
@@ -73,8 +70,14 @@ func (r *Recorder) Release() {
 	for _, key := range keys {
 		x := r.Lanes.byKey[key]
 		supplied := r.decodeLane(x.backlog)
-		if len(x.withheld) > 0 {
-			r.versions = append(r.versions, r.completed(&x, supplied))
+
+		// Columns only become fresh, so the versions that lack no more than the current one come last.
+		past := 0
+		for r.Owes(x.agent, x.since) && past < len(x.withheld) && x.withheld[past].stale&x.fresh != 0 {
+			past++
+		}
+		if past < len(x.withheld) {
+			r.versions = append(r.versions, r.completed(x.agent, x.withheld[past:], supplied))
 		}
 
 		live := r.newColumns(1)
@@ -87,22 +90,28 @@ func (r *Recorder) Release() {
 
 		x.live = encode(live, 0)
 		x.fresh = allFresh
-		x.withheld = nil
+		x.withheld = slices.Clone(x.withheld[:past])
 		r.Lanes.put(key, x)
 	}
 }
 
-// completed returns the withheld versions of a key, with the supplied values in their stale columns.
-func (r *Recorder) completed(x *laneValues, supplied []column.Datum) Versions {
+// waitedTooLong reports whether a key has a column that is still stale, and must not wait for it any longer.
+func (r *Recorder) waitedTooLong(x *laneValues) bool {
+	tooLong := len(x.withheld) >= maxWithheld || (len(x.withheld) > 0 && r.Lanes.now-x.since > maxWithheldTime)
+	return tooLong && r.allSets()&^x.fresh != 0
+}
+
+// completed returns withheld versions of a key, with the supplied values in their stale columns.
+func (r *Recorder) completed(agent string, withheld []withheldVersion, supplied []column.Datum) Versions {
 	schema := r.Node.Schema()
 	v := Versions{Backlog: true, released: true}
-	v.source.Origin.Agent = x.agent
-	v.Rows = &column.Batch{Schema: schema, Cols: make([]*column.Column, len(schema.Fields)), Len: len(x.withheld)}
+	v.source.Origin.Agent = agent
+	v.Rows = &column.Batch{Schema: schema, Cols: make([]*column.Column, len(schema.Fields)), Len: len(withheld)}
 	for _, c := range r.columns {
-		v.Rows.Cols[c] = column.New(schema.Fields[c].Type, len(x.withheld))
+		v.Rows.Cols[c] = column.New(schema.Fields[c].Type, len(withheld))
 	}
 
-	for _, version := range x.withheld {
+	for _, version := range withheld {
 		v.stale = append(v.stale, version.stale)
 		reader := codec.NewReader([]byte(version.values), "latest values")
 		for _, c := range r.columns {
