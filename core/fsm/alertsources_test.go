@@ -220,6 +220,35 @@ func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
 	}
 }
 
+func TestASharedAlertEndsIfNoDeviceClaimsIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys     string
+		readings []sample
+		want     []string
+	}{
+		"its device recovers and falls silent": {"", []sample{{bus: "b0", n: 10}}, nil},
+		"another device reports more often":    {"", []sample{{bus: "b1", n: 10}, {bus: "b1", n: 10}, {bus: "b0", n: 70}}, []string{"b0 firing"}},
+		"resolve is not met":                   {", resolve: n < 50", []sample{{bus: "b0", n: 55}, {bus: "b0", n: 55}}, []string{" firing"}},
+		"a pending alert gets no reading":      {", for: 30s", nil, []string{" firing"}},
+		"a pending alert is confirmed":         {", for: 30s", []sample{{bus: "b0", n: 70}}, []string{"b0 firing"}},
+		"a pending alert is cancelled":         {", for: 30s", []sample{{bus: "b0", n: 10}}, nil},
+	} {
+		w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", "from: door, expr: n >= 60"+c.keys)
+		w.read(w.links[0], 70)
+		w.entry(fsm.RaiseItem(engine.Level))
+		for _, x := range c.readings {
+			w.links[0].live = []sample{{"door", x.bus, w.clock, x.n}}
+			w.pass(1)
+		}
+
+		w.pass(65)
+		w.expectActive(name, c.want...)
+		if w.fired > 1 {
+			t.Errorf("%s: %v", name, w.alerts)
+		}
+	}
+}
+
 func TestTheLevelRisesDuringABacklog(t *testing.T) {
 	w := sourceNetwork(t, feature.AlertReplays.Level()-1, "", "from: door, expr: n >= 60, value: n, by: [bus]")
 	l := w.links[0]

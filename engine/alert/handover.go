@@ -8,9 +8,13 @@ import (
 )
 
 // Before feature.AlertDefaults, the devices of a rule without by shared one alert. When the level rises, the rule gets
-// an alert for each device, and a firing shared alert is handed over. It waits under a key without values until a device
+// an alert for each device, and an active shared alert is handed over. It waits under a key without values until a device
 // meets the condition, which continues it under the same ID. Further devices whose first reading meets the condition
 // join its episode without a notification.
+
+// claimTime is how long (µs) a firing shared alert outlasts a reading that clears it. That reading may be from another
+// device than the one that the alert is about.
+const claimTime = minute
 
 // InheritedReason is the reason of a transition with which a device joins the episode of a shared alert.
 const InheritedReason = "it continues the alert that the devices of its rule had shared"
@@ -33,10 +37,10 @@ func (r *ruleState) setHeir(h heir) {
 // unassigned returns the packed key under which the shared alert waits.
 func (r *ruleState) unassigned() string { return strings.Repeat("\x00", len(r.def.by)) }
 
-// takeShared takes over the firing alert of a rule that has only gained its default by, and reports whether it did.
+// takeShared takes over the active alert of a rule that has only gained its default by, and reports whether it did.
 func (r *ruleState) takeShared(old *ruleState) bool {
 	gainsKey := r.def.ByDevice && len(old.def.by) == 0 && len(Changes(old.def.Rule, r.def.Rule)) == 0
-	if !gainsKey || len(old.keys) != 1 || old.keys[0].Phase() != firing {
+	if !gainsKey || len(old.keys) != 1 || !old.keys[0].Active() {
 		return false
 	}
 
@@ -50,10 +54,10 @@ func (r *ruleState) takeShared(old *ruleState) bool {
 	return true
 }
 
-// handOver lets the key k take part in the shared alert, before it evaluates a reading with the given condition.
-func (r *ruleState) handOver(k int32, cond tri, now int64) {
+// handOver lets the key k take part in the shared alert, before it evaluates a reading with the given conditions.
+func (r *ruleState) handOver(k int32, cond, resolve tri, now int64) {
 	from, exists := r.index[r.def.heir.packed]
-	if !exists || r.keys[from].Phase() != firing || from == k {
+	if !exists || !r.keys[from].Active() || from == k {
 		return
 	}
 
@@ -68,16 +72,33 @@ func (r *ruleState) handOver(k int32, cond tri, now int64) {
 			*a.key = key{machine: newMachine(), queued: a.queued, text: a.text}
 			*a.texts() = texts{}
 		})
-	case cond == yes && isNew:
+	case cond == yes && isNew && r.keys[from].Phase() == firing:
 		r.active++
 		r.update(k, func(a instance) {
 			a.copyAlert(from)
 			a.announce(now, InheritedReason)
 		})
 		r.copySilences(r.def.heir.id, r.def.id(r.packed[k]))
-	case cond == no && waits && !isNew:
-		// The devices have had their turn, and none meets the condition.
-		r.end(from, now, "no device meets the condition")
+	case cond != yes && waits:
+		r.update(from, func(a instance) { a.clearShared(cond, resolve, now) })
+	}
+}
+
+// clearShared applies a reading that does not meet the condition to a shared alert that no device has claimed.
+func (a instance) clearShared(cond, resolve tri, now int64) {
+	w := &a.rule.timing
+	clears := cond == no
+	if w.Resolves && a.Phase() == firing {
+		clears = resolve == yes
+	}
+
+	switch {
+	case !clears:
+	case a.State() != firing:
+		a.end(now, "no device meets the condition")
+	case !w.IsEvent():
+		a.forgetPast()
+		a.Read(now+claimTime, cond, resolve, false, w)
 	}
 }
 

@@ -121,7 +121,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		}
 
 		if r.def.heir.id != "" {
-			r.handOver(k, truth(o.rows.cond, i), o.Tick)
+			r.handOver(k, truth(o.rows.cond, i), truth(o.rows.resolve, i), o.Tick)
 		}
 
 		first := i
