@@ -215,7 +215,13 @@ func driveGenerated(t *testing.T, seed uint64) (*network, []generatedRule, []*ge
 
 func TestGeneratedRules(t *testing.T) {
 	t.Parallel()
+	// With seed 29, a backlog revises a window that lies exactly at the end of keep_firing_for.
+	seeds := []uint64{29}
 	for seed := range *ruleSeeds {
+		seeds = append(seeds, seed)
+	}
+
+	for _, seed := range seeds {
 		w, rules, buses := driveGenerated(t, seed)
 		outcomes := w.outcomes()
 

@@ -215,6 +215,12 @@ func (j *journal) voidVersions(e *input, since int64) {
 			e.urgent = e.urgent || (old.announced && old.cond == yes)
 			*old = input{at: old.at, row: e.row, announced: true}
 		}
+
+		// A version of the same time would let a deadline at that time pass before e counts.
+		if old.row == e.row && old.at == e.at {
+			j.inputs = slices.Delete(j.inputs, i, i+1)
+			i--
+		}
 	}
 }
 
