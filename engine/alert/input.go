@@ -4,7 +4,7 @@ package alert
 type inputKind uint8
 
 const (
-	inputReading inputKind = iota // if it is late, from is its own time
+	inputReading inputKind = iota // if it is late, from is its own time; otherwise see adjoins
 	inputRepeat                   // an unchanged repeat has shown that an event still holds
 	inputRejudge                  // the reading of the time from was evaluated again; to, unless it is 0, dates its event
 	inputStop                     // a user, a retraction or an edit has ended the alert
@@ -51,10 +51,15 @@ func readingInput(x *reading) input {
 	return e
 }
 
-// continuedBy reports whether two inputs are current readings in order, with the same result.
-func (e *input) continuedBy(next *input) bool {
+// adjoins reports whether two inputs are current readings with no outage between them. If the readings between them
+// were dropped, next.from is the time of e.
+func (e *input) adjoins(next *input) bool {
 	current := func(x *input) bool { return x.kind == inputReading && !x.late && x.row == 0 }
-	return current(e) && current(next) && e.at <= next.at && e.cond == next.cond && e.resolve == next.resolve
+	return current(e) && current(next) && (next.at-e.at <= shortGap || next.from == e.at)
+}
+
+func (e *input) sameResult(other *input) bool {
+	return e.cond == other.cond && e.resolve == other.resolve
 }
 
 // undergo applies an input other than a reading to the live alert, and adds it to the journal.

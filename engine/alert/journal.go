@@ -17,6 +17,8 @@ const (
 	maxInputs = 1024
 	// shortGap (µs) is a pause between two readings that is too short to hide an outage.
 	shortGap = 10 * 1_000_000
+	// longestRun (µs) is how much of a run of equal readings one input may stand for.
+	longestRun = minute
 )
 
 // journal lets a key evaluate its recent past again. It holds a checkpoint, and the inputs since then in event-time
@@ -218,29 +220,35 @@ func (o *observer) noteLive(a instance, x *reading, in *arrival) {
 		j.stale = true
 	}
 
-	if !j.waits() || !j.extendRun(&e, &a.rule.timing) {
-		j.insert(e)
+	j.insert(e)
+	if j.waits() {
+		j.shortenRun(&a.rule.timing)
 	}
 }
 
-// extendRun puts a reading in place of the previous one if that lies inside a run of equal readings, where only its
-// value matters. This keeps the journal short while a long backlog is delivered.
-func (j *journal) extendRun(e *input, w *timing) bool {
-	n := len(j.inputs)
-	if n < backlogInputs {
-		return false
-	}
+// shortenRun drops the readings that decide nothing, once they are no longer among the newest inputs. This keeps the
+// journal short while a long backlog is delivered.
+func (j *journal) shortenRun(w *timing) {
+	for i := len(j.inputs) - keptInputs - 1; i >= backlogInputs; i-- {
+		first, middle, last := &j.inputs[i-1], &j.inputs[i], &j.inputs[i+1]
+		if !first.adjoins(middle) || !middle.adjoins(last) {
+			return
+		}
 
-	first, middle := &j.inputs[n-2], &j.inputs[n-1]
-	span := e.at - first.at
-	bridgesTimer := (w.Keep > 0 && span >= w.Keep) || (w.Absent > 0 && span >= w.Absent)
-	if !first.continuedBy(middle) || !middle.continuedBy(e) || span > shortGap || bridgesTimer {
-		return false
-	}
+		span := last.at - first.at
+		bridgesTimer := (middle.cond == yes && w.Keep > 0 && span >= w.Keep) || (w.Absent > 0 && span >= w.Absent)
+		blank := middle.cond == null && middle.resolve != yes
+		insideRun := first.sameResult(middle) && middle.sameResult(last)
+		if span > longestRun || bridgesTimer || (!blank && !insideRun) {
+			return
+		}
 
-	e.extremes.merge(middle.extremes)
-	*middle = *e
-	return true
+		if middle.cond == yes {
+			last.extremes.merge(middle.extremes)
+		}
+		last.from = first.at
+		j.inputs = slices.Delete(j.inputs, i, i+1)
+	}
 }
 
 // trimJournal settles old inputs, and drops the journal of a key that is healthy again.

@@ -226,7 +226,10 @@ func (j *journal) voidVersions(e *input, since int64) {
 
 // catchUp replays the journal if no more late readings are expected.
 func (a instance) catchUp(now int64, caughtUp func(agent string) bool) {
-	a.endStrays(now)
+	// A backlog that the journal no longer covers continues as stray readings, however slowly it arrives.
+	if j := a.journal; !j.waits() || j.upload {
+		a.endStrays(now)
+	}
 
 	if j := a.journal; j.unsettled() {
 		if how, ready := a.readiness(now, caughtUp); ready {
