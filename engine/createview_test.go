@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"signalbox/engine"
+	"signalbox/engine/analyze"
 	"signalbox/engine/ddl"
 )
 
@@ -17,19 +18,32 @@ func TestViewsKeepNamesApart(t *testing.T) {
 		"CREATE FUNCTION is_dear(site STRING) RETURN EXISTS (SELECT 1 FROM dear d WHERE d.site = is_dear.site)")
 
 	checkAnswers(t, throughSnapshot(t, e, engine.DefaultOptions()), map[string]string{
-		"SELECT dear.site, `twice(cents)` FROM dear":                          "farm,6",
-		"SELECT n.p, q FROM NAMED n(p, q)":                                    "farm,6",
-		"TABLE own":                                                           "7,6",
-		"WITH tariff AS (SELECT 99 AS cents) SELECT * FROM dear, tariff":      "farm,6,99",
-		"WITH dear AS (SELECT 1) SELECT * FROM dear, named":                   "1,farm,6",
-		"WITH dear AS (SELECT site FROM dear) SELECT * FROM dear":             "farm",
-		"SELECT site, is_dear(site) FROM tariff ORDER BY 1":                   "farm,1;mill,0",
-		"SELECT site FROM tariff WHERE site NOT IN (SELECT place FROM named)": "mill",
+		"SELECT dear.site, `twice(cents)` FROM dear":                                                "farm,6",
+		"SELECT n.p, q FROM NAMED n(p, q)":                                                          "farm,6",
+		"TABLE own":                                                                                 "7,6",
+		"WITH tariff AS (SELECT 99 AS cents) SELECT * FROM dear, tariff":                            "farm,6,99",
+		"WITH dear AS (SELECT 1) SELECT * FROM dear, named":                                         "1,farm,6",
+		"WITH dear AS (SELECT site FROM dear) SELECT * FROM dear":                                   "farm",
+		"SELECT site, is_dear(site) FROM tariff ORDER BY 1":                                         "farm,1;mill,0",
+		"SELECT site FROM tariff WHERE site NOT IN (SELECT place FROM named)":                       "mill",
+		"SELECT * FROM (WITH dear AS (SELECT 1) TABLE dear), dear":                                  "1,farm,6",
+		"WITH RECURSIVE dear (n) AS (SELECT 1 UNION ALL SELECT 2 FROM dear WHERE n < 2) TABLE dear": "1;2",
+
 		"DESCRIBE named": "place,string;price,bigint",
 		"SELECT name FROM `$declarations` WHERE kind = 'view' ORDER BY 1": "dear;named;own",
 		"SHOW CREATE VIEW dear":     "CREATE VIEW dear AS SELECT site, twice(cents) FROM tariff WHERE cents > 2",
 		"SELECT * FROM STREAM dear": "!reads no stream",
 	})
+}
+
+func TestExpansionsSpendTheBudget(t *testing.T) {
+	script := "CREATE VIEW v AS WITH unused AS (SELECT array(" + strings.Repeat("1, ", 5000) + "1)) SELECT 1 AS a; CREATE VIEW w AS TABLE v"
+	budget := &analyze.Budget{}
+	budget.Spend(analyze.MaxPlanSteps - 15_000)
+	_, err := withTariff(t).Plan(ddl.Change{SQL: []ddl.File{{Text: script}}, Budget: budget})
+	if err == nil || !strings.Contains(err.Error(), "MaxPlanSteps") {
+		t.Error(err)
+	}
 }
 
 func TestEditsOfViewsReachTheirReaders(t *testing.T) {

@@ -275,10 +275,9 @@ func (s *selection) groupKey(in *binder, e sql.Expr) expr.Expr {
 	}
 
 	if hasSubquery(e) {
-		if s.subqueryKeys == nil {
-			s.subqueryKeys = map[sql.Expr]string{}
-		}
-		s.subqueryKeys[e] = x.String()
+		// An expression that is bound again, as in several grouping sets, keeps its last form.
+		s.subqueryKeys = slices.DeleteFunc(s.subqueryKeys, func(k subqueryKey) bool { return k.written == e })
+		s.subqueryKeys = append(s.subqueryKeys, subqueryKey{e, sql.Format(e), x.String()})
 	}
 
 	if x.Type().Kind == column.Map {

@@ -160,12 +160,19 @@ type named struct {
 
 // grouping describes the grouping keys that expressions above an aggregation may use.
 type grouping struct {
-	input *binder             // binds over the input of the aggregation
-	keys  []expr.Expr         // the keys, bound over the input
-	texts []string            // the text of each key
-	cols  []expr.Expr         // the output column of each key
-	id    expr.Expr           // the grouping id of GROUPING SETS, ROLLUP and CUBE, or nil
-	subs  map[sql.Expr]string // the bound texts of the grouping expressions that contain sub-queries
+	input *binder     // binds over the input of the aggregation
+	keys  []expr.Expr // the keys, bound over the input
+	texts []string    // the text of each key
+	cols  []expr.Expr // the output column of each key
+	id    expr.Expr   // the grouping id of GROUPING SETS, ROLLUP and CUBE, or nil
+	subs  []subqueryKey
+}
+
+// subqueryKey is a grouping expression that contains a sub-query.
+type subqueryKey struct {
+	written sql.Expr
+	text    string // written, as SQL
+	bound   string // the text of its bound form
 }
 
 // aggregateArgument is the clause of a binder inside the arguments of an aggregate.
@@ -199,8 +206,7 @@ type selection struct {
 	// spansCut is set if a spanPlan has already cut the intervals between readings into parts.
 	spansCut bool
 
-	// subqueryKeys maps the grouping expressions that contain sub-queries to their bound text.
-	subqueryKeys map[sql.Expr]string
+	subqueryKeys []subqueryKey
 }
 
 // spanPlan plans the time-weighted aggregates of a SELECT: counter_increase, rate_per_second, state_duration, integral

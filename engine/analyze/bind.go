@@ -190,25 +190,22 @@ func (g *grouping) key(e sql.Expr) (expr.Expr, bool) {
 		}
 	}
 
-	text, known := g.subs[e]
-	if !known && len(g.subs) > 0 && g.input.a.declared().Has(feature.FunctionsAnywhere) {
-		for key, bound := range g.subs { // unordered: the smallest text wins
-			if sameSubquery(key, e) && (!known || bound < text) {
-				g.input.a.require(feature.FunctionsAnywhere, e.Position(), "selecting a sub-query of GROUP BY")
-				text, known = bound, true
-			}
-		}
-	}
-	if !known {
-		if g.isLongerThanKeys(e) || hasSubquery(e) {
+	var text string
+	switch same := slices.IndexFunc(g.subs, func(k subqueryKey) bool { return k.written == e }); {
+	case same >= 0:
+		text = g.subs[same].bound
+	case g.isLongerThanKeys(e):
+		return nil, false
+	case hasSubquery(e):
+		if text = g.repeatedSubqueryKey(e); text == "" {
 			return nil, false
 		}
+	default:
 		probe := *g.input
 		x, err := probe.try(e)
 		if err != nil {
 			return nil, false
 		}
-
 		text = x.String()
 	}
 
@@ -216,6 +213,23 @@ func (g *grouping) key(e sql.Expr) (expr.Expr, bool) {
 		return g.cols[i], true
 	}
 	return nil, false
+}
+
+// repeatedSubqueryKey returns the bound text of the key with a sub-query that is written like e, or "".
+func (g *grouping) repeatedSubqueryKey(e sql.Expr) (bound string) {
+	if len(g.subs) == 0 || !g.input.a.declared().Has(feature.FunctionsAnywhere) {
+		return ""
+	}
+
+	text := sql.Format(e)
+	g.input.a.spend(len(text) / 8) // this is repeated at each level of an expression
+	for _, k := range g.subs {
+		if sameText(k.text, text) && (bound == "" || k.bound < bound) {
+			g.input.a.require(feature.FunctionsAnywhere, e.Position(), "selecting a sub-query of GROUP BY")
+			bound = k.bound
+		}
+	}
+	return bound
 }
 
 // isLongerThanKeys reports whether e is a chain such as a + b + c with more links than the text of any key has bytes.

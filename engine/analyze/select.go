@@ -236,7 +236,7 @@ func (s *selection) sortAbove(out *rel, items []item) *rel {
 	for _, o := range s.orderItems(items) {
 		if _, position := ordinal(o.Expr); position {
 			// ORDER BY 3 is a position, even if an item is the constant 3.
-		} else if i := slices.IndexFunc(s.items, func(it sql.SelectItem) bool { return sameSubquery(it.Expr, o.Expr) }); i >= 0 {
+		} else if i := slices.IndexFunc(s.items, func(it sql.SelectItem) bool { return sameSubquery(o.Expr, it.Expr) }); i >= 0 {
 			o.Expr = &ordinalRef{Ident: &sql.Ident{Pos: o.Pos, Parts: []string{items[i].name}}, at: i}
 		} else if x, err := s.b.try(o.Expr); err == nil {
 			for i, it := range items {

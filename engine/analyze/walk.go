@@ -67,8 +67,11 @@ func hasSubquery(e sql.Expr) bool {
 // sameSubquery reports whether two expressions with a sub-query are written alike. Their bound forms would differ, because
 // each binding joins the sub-query again.
 func sameSubquery(a, b sql.Expr) bool {
-	return hasSubquery(a) && hasSubquery(b) && sql.Same(sql.Format(a), sql.Format(b))
+	return hasSubquery(a) && hasSubquery(b) && sameText(sql.Format(a), sql.Format(b))
 }
+
+// sameText is sql.Same for results of sql.Format. It is quick for texts that differ.
+func sameText(a, b string) bool { return strings.EqualFold(a, b) && sql.Same(a, b) }
 
 // conjuncts splits a AND b AND c.
 func conjuncts(e sql.Expr) []sql.Expr {

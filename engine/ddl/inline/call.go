@@ -119,6 +119,11 @@ func (x *Expander) templateFor(c *sql.Call) *template {
 
 // count adds parts to the size of the expansion, which the use of a declaration at pos has caused.
 func (e *expansion) count(parts int, name string, pos sql.Pos) {
+	const stepsPerPart = 4 // the copy and its origins stay in memory until the planning ends
+	if !e.Budget.Spend(stepsPerPart * parts) {
+		failWith(pos, e.Budget.Err())
+	}
+
 	e.parts += parts
 	if e.parts > MaxExpansion {
 		fail(pos, "QUERY_TOO_LARGE", "54000", "with this use of %s, the functions and views expand to more than the limit "+

@@ -41,7 +41,7 @@ type Expander struct {
 	FindView func(name string) (*View, error)
 	// Tables is the catalog of the tables that subqueries in function bodies may read.
 	Tables analyze.Catalog
-	// Level and Budget are passed in analyze.Options when a body is checked.
+	// Level and Budget are passed in analyze.Options when a body is checked. Budget also pays for the expansions.
 	Level  *int
 	Budget *analyze.Budget
 	// Broken, if set, replaces the error for a call of an invalid function. It is for callers that report the

@@ -272,14 +272,17 @@ func lastPart(name string) string { return name[strings.LastIndexByte(name, '.')
 // renameCTEs renames, in place, the common table expressions of a caller that would hide a table from a function or a view.
 // read lists the tables that the bodies read, in lower case.
 func renameCTEs(caller sql.Node, read []string) {
-	taken := slices.Clone(read)
+	taken := map[string]bool{}
+	for _, name := range read {
+		taken[name] = true
+	}
 	queries := all[*sql.Query](caller)
 	for _, table := range all[*sql.Table](caller) {
-		taken = append(taken, strings.ToLower(table.Name))
+		taken[strings.ToLower(table.Name)] = true
 	}
 	for _, q := range queries {
 		for _, cte := range q.With {
-			taken = append(taken, strings.ToLower(cte.Name))
+			taken[strings.ToLower(cte.Name)] = true
 		}
 	}
 
@@ -291,8 +294,8 @@ func renameCTEs(caller sql.Node, read []string) {
 				continue
 			}
 
-			name := unusedName(low, func(other string) bool { return slices.Contains(taken, other) })
-			taken = append(taken, name)
+			name := unusedName(low, func(other string) bool { return taken[other] })
+			taken[name] = true
 			q.With[i].Name = name
 			renameReferences(scopeOfCTE(q, i), low, name)
 		}

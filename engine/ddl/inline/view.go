@@ -36,18 +36,40 @@ func TablesIn(n sql.Node) (tables []*sql.Table) {
 }
 
 // outerNames is TablesIn with the nodes of the tree itself.
-func outerNames(n sql.Node) []sql.Node {
-	isCTE := map[sql.Node]bool{}
-	for _, q := range all[*sql.Query](n) {
-		for i, cte := range q.With {
-			for _, use := range all[sql.Node](scopeOfCTE(q, i)) {
-				if t := asTable(use); t != nil && strings.EqualFold(t.Name, cte.Name) {
-					isCTE[use] = true
-				}
+func outerNames(root sql.Node) (uses []sql.Node) {
+	ctes := map[string]int{} // how many CTEs of each name are in scope
+	var visit func(sql.Node) bool
+	visit = func(n sql.Node) bool {
+		if t := asTable(n); t != nil && ctes[sql.FoldName(t.Name)] == 0 {
+			uses = append(uses, n)
+		}
+		q, ok := n.(*sql.Query)
+		if !ok || len(q.With) == 0 {
+			return true
+		}
+
+		// See scopeOfCTE.
+		for _, cte := range q.With {
+			if !q.Recursive {
+				sql.Walk(cte.Query, visit)
+			}
+			ctes[sql.FoldName(cte.Name)]++
+			if q.Recursive {
+				sql.Walk(cte.Query, visit)
 			}
 		}
+
+		rest := *q
+		rest.With = nil
+		sql.Walk(&rest, visit)
+		for _, cte := range q.With {
+			ctes[sql.FoldName(cte.Name)]--
+		}
+		return false
 	}
-	return slices.DeleteFunc(all[sql.Node](n), func(use sql.Node) bool { return asTable(use) == nil || isCTE[use] })
+
+	sql.Walk(root, visit)
+	return uses
 }
 
 // asTable returns the table that a node names, or nil.
