@@ -21,6 +21,7 @@ type analyzer struct {
 	positions map[plan.Node]sql.Pos // where each operator was written, for errors that are found later
 
 	patternSize int // instructions of the regular expressions so far, see MaxPatternSize
+	starColumns int // see MaxStarColumns
 
 	collectErrors bool    // continue after an error where that is possible
 	errs          []error // the distinct errors that were collected

@@ -1,6 +1,7 @@
 package analyze
 
 import (
+	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
@@ -13,6 +14,8 @@ const (
 	MaxPlanSteps = 5_000_000
 	// MaxPatternSize limits the instructions of the constant regular expressions in one query.
 	MaxPatternSize = 250_000
+	// MaxStarColumns limits the columns that all the * of one query stand for.
+	MaxStarColumns = 200_000
 	// maxExpanded limits the nodes of an expression. A query within sql.MaxQueryBytes cannot reach it by writing the
 	// nodes out.
 	maxExpanded = 1 << 20
@@ -78,20 +81,46 @@ func (a *analyzer) spendOnPlan(root plan.Node) {
 }
 
 // spendOnExpr counts the binding of e, whose result is x. BETWEEN, CASE x and nullif use an operand twice, so nesting them
-// doubles the expression at each level. That is refused here, because a pass over an expression cannot be interrupted.
+// doubles the expression at each level, as struct(a, a) doubles its type. That is refused here, because a pass over an
+// expression or a type cannot be interrupted.
 func (a *analyzer) spendOnExpr(e sql.Expr, x expr.Expr) {
 	// A chain such as a AND b AND c is not measured at each link, which would take quadratic time.
 	if _, chain := e.(*sql.Binary); a.opt.Budget == nil || chain {
 		return
 	}
 
-	nodes := expr.Nodes(x, maxExpanded)
+	nodes := expr.Nodes(x, maxExpanded) + nestedTypes(x.Type(), maxExpanded)
 	if nodes > maxExpanded {
 		panic(fail(e.Position(), "QUERY_TOO_LARGE", "54000",
 			"the expression expands to more than %d parts; compute its inner part in a sub-query", maxExpanded))
 	}
 	const nodesPerStep = 16 // counting a node is much quicker than binding one
 	a.spend(nodes / nodesPerStep)
+}
+
+// nestedTypes counts the types inside t. It stops once there are more than limit.
+func nestedTypes(t column.Type, limit int) (n int) {
+	for _, inner := range []*column.Type{t.Key, t.Elem} {
+		if inner != nil && n <= limit {
+			n += 1 + nestedTypes(*inner, limit-n)
+		}
+	}
+	for i := 0; i < len(t.Fields) && n <= limit; i++ {
+		n += 1 + nestedTypes(t.Fields[i].Type, limit-n)
+	}
+	return n
+}
+
+// spendOnStar counts one column that a * stands for. It takes far more memory than the text that asks for it.
+func (a *analyzer) spendOnStar(pos sql.Pos) {
+	const stepsPerColumn = 4
+	a.spend(stepsPerColumn)
+
+	a.starColumns++
+	if a.opt.Budget != nil && a.starColumns > MaxStarColumns {
+		panic(fail(pos, "QUERY_TOO_LARGE", "54000", "the stars of the query stand for more than %d columns (MaxStarColumns); "+
+			"list the columns that you need", MaxStarColumns))
+	}
 }
 
 // spendOnPatterns counts the regular expressions that binding a call has compiled.

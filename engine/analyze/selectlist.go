@@ -166,6 +166,7 @@ func (b *binder) star(star *sql.Star) []sql.SelectItem {
 			continue
 		}
 		b.refuseExceptedField(star, i)
+		b.a.spendOnStar(star.Pos)
 		out = append(out, sql.SelectItem{
 			Pos:   star.Pos,
 			Expr:  &ordinalRef{Ident: &sql.Ident{Pos: star.Pos, Parts: []string{at.name}}, at: i},
@@ -191,6 +192,7 @@ func (b *binder) star(star *sql.Star) []sql.SelectItem {
 		if b.exceptedField(star, f.Name) {
 			continue
 		}
+		b.a.spendOnStar(star.Pos)
 		out = append(out, sql.SelectItem{
 			Pos:   star.Pos,
 			Expr:  &sql.Ident{Pos: star.Pos, Parts: append(append([]string(nil), star.Qualifier...), f.Name)},
