@@ -31,7 +31,15 @@ type Budget struct {
 	Interrupt func() error
 
 	steps int
+	extra int // see AllowColumns
 	err   error
+}
+
+// AllowColumns adds the steps for planning the running queries again, whose inputs have so many columns in all. An edit
+// of a stream needs that, and cannot be applied in parts.
+func (b *Budget) AllowColumns(columns int) {
+	const stepsPerColumn = 16 // a rule takes about 4, and a table with SELECT * about 11
+	b.extra = stepsPerColumn * columns
 }
 
 // Spend counts steps, and reports whether planning may go on.
@@ -43,7 +51,7 @@ func (b *Budget) Spend(steps int) bool {
 	b.steps += steps
 	switch {
 	case b.err != nil:
-	case b.steps > MaxPlanSteps:
+	case b.steps > MaxPlanSteps+b.extra:
 		b.err = fail(sql.Pos{}, "QUERY_TOO_LARGE", "54000", "planning needs more than %d steps (MaxPlanSteps); apply fewer "+
 			"declarations at a time, or move sub-queries and functions that are used many times into tables", MaxPlanSteps)
 	case b.Interrupt != nil:

@@ -152,6 +152,25 @@ func (c *Catalog) readers(lowerNames []string, skip func(lowerName string) bool)
 	return found
 }
 
+// columnsRead adds up the columns of the relations that each table and rule reads.
+func (c *Catalog) columnsRead() (columns int) {
+	add := func(names []string) {
+		for _, name := range names {
+			if input := c.Find(name); input != nil {
+				columns += len(input.Schema.Fields)
+			}
+		}
+	}
+
+	for _, r := range c.Relations {
+		add(r.Reads)
+	}
+	for _, r := range c.Rules {
+		add(r.Reads)
+	}
+	return columns
+}
+
 // These limits bound what lies below a proposed table.
 const (
 	// MaxTableLayers limits a chain of tables that each read the one before.

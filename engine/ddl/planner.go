@@ -95,6 +95,9 @@ func (s *State) Plan(c Change) (*Plan, error) {
 		return nil, ErrOutdated
 	}
 
+	if c.Budget != nil {
+		c.Budget.AllowColumns(s.columnsRead())
+	}
 	limited := *s
 	limited.budget = c.Budget
 	next := &Catalog{}
