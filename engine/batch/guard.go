@@ -225,12 +225,32 @@ func (g *guard) batchBytes(b *column.Batch) int64 {
 	return n
 }
 
-// nestedBytes estimates the memory that boxed values point to: their strings and, recursively, their members.
-func nestedBytes(list []column.Datum) int64 {
-	n := int64(0)
-	for i := range list {
-		n += int64(len(list[i].S) + datumBytes*len(list[i].L))
-		n += nestedBytes(list[i].L)
+// nestedBytes estimates the memory that boxed values point to: their strings and, recursively, their members. A long
+// list that several values share counts once: explode and joins repeat an array in many rows without copying it.
+func nestedBytes(values []column.Datum) int64 {
+	var counted countedLists
+	return counted.add(values)
+}
+
+// countedLists maps the first member of each long list to the number of members that have been counted.
+type countedLists map[*column.Datum]int
+
+// longList is the number of members from which a list is worth remembering.
+const longList = 16
+
+// add returns the bytes that values point to, without the lists that it has seen before.
+func (c *countedLists) add(values []column.Datum) (bytes int64) {
+	for i := range values {
+		members := values[i].L
+		if len(members) >= longList {
+			if *c == nil {
+				*c = countedLists{}
+			}
+			first, counted := &members[0], (*c)[&members[0]]
+			(*c)[first] = max(counted, len(members))
+			members = members[min(counted, len(members)):]
+		}
+		bytes += int64(len(values[i].S)+datumBytes*len(members)) + c.add(members)
 	}
-	return n
+	return bytes
 }

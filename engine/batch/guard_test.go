@@ -113,3 +113,15 @@ func TestBytesAreBounded(t *testing.T) {
 		t.Errorf("steps one after the other: %v", err)
 	}
 }
+
+func TestAnExplodedArrayCountsOnce(t *testing.T) {
+	const query = `SELECT count(*), sum(e) FROM (SELECT collect_list(id) AS ids FROM t) LATERAL VIEW explode(ids) AS e
+		WHERE size(ids) > 0`
+	got, err := large(20_000).run(query, batch.Options{MaxBytes: 16 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := "20000 199990000"; rows(got, false) != want {
+		t.Errorf("got %s, want %s", rows(got, false), want)
+	}
+}
