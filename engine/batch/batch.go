@@ -46,6 +46,10 @@ type Options struct {
 	// be nil.
 	Parts func(scan *plan.Scan) Parts
 
+	// MergeFrames computes long moving frames of OVER from partial aggregates. Floating-point results then differ in
+	// their rounding, so it must not be set for rows that replicas of several releases compute.
+	MergeFrames bool
+
 	// NoJoinIndexes makes joins evaluate their condition for all pairs with equal keys.
 	NoJoinIndexes bool
 	// Joins keeps join indexes between the runs of a plan that is run repeatedly. It may be nil.
