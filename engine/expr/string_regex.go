@@ -2,7 +2,6 @@ package expr
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -474,77 +473,4 @@ func regexpSplit(c *Context, re *pattern, a []column.Datum) (column.Datum, *Erro
 	})
 	out.L = append(out.L, column.Str(s[last:]))
 	return out, err
-}
-
-func bindLike(name string, b []Expr) (Expr, error) {
-	esc := `\`
-	if len(b) == 3 {
-		d, ok := Constant(Fold(b[2]))
-		if !ok || len([]rune(d.S)) != 1 {
-			return nil, analysisErr("INVALID_ESCAPE_CHAR", "42604", "%s: the escape must be one character", name)
-		}
-		esc = d.S
-	}
-
-	like := prepare(b[1], func(p string) (*pattern, *Error) { return likePattern(p, []rune(esc)[0], name == "ilike") })
-	run := func(c *Context, a []column.Datum) (column.Datum, *Error) {
-		re, err := like.of(a[1].S)
-		if err != nil {
-			return column.NullDatum, err
-		}
-		s := a[0].S
-		if name == "ilike" {
-			s = lower(s)
-		}
-		m, err := re.findFirst(c, s)
-		return column.Bool(m != nil), err
-	}
-
-	label := name
-	if esc != `\` {
-		label += " escape " + esc // equal strings must mean equal expressions
-	}
-	return &scalar{name: label, args: b[:2], t: column.Of(column.Boolean), metered: run, infix: true}, nil
-}
-
-// likePattern compiles a LIKE pattern, in which % matches any string and _ any character. The escape character may
-// precede only %, _ and itself. With fold, the pattern is converted to lower case.
-func likePattern(p string, esc rune, fold bool) (*pattern, *Error) {
-	var b strings.Builder
-	b.WriteString(`(?s)\A`)
-	if fold {
-		p = lower(p)
-	}
-
-	r := []rune(p)
-	for i := 0; i < len(r); i++ {
-		switch {
-		case r[i] == esc:
-			if i+1 >= len(r) {
-				return nil, analysisErr("INVALID_FORMAT.ESC_AT_THE_END", "42601",
-					"like: the pattern %q ends with its escape character", clip(p))
-			}
-			i++
-			if r[i] != '%' && r[i] != '_' && r[i] != esc {
-				return nil, analysisErr("INVALID_FORMAT.ESC_IN_THE_MIDDLE", "42601",
-					"like: in the pattern %q the escape may stand only before %%, _ and itself", clip(p))
-			}
-			b.WriteString(regexp.QuoteMeta(string(r[i])))
-		case r[i] == '%':
-			b.WriteString(".*")
-		case r[i] == '_':
-			b.WriteString(".")
-		default:
-			b.WriteString(regexp.QuoteMeta(string(r[i])))
-		}
-	}
-
-	if b.Len() > 2*maxPattern {
-		return nil, runtimeErr("INVALID_PARAMETER_VALUE.PATTERN", "22023", "like: the pattern is too long")
-	}
-	re, err := newPattern(b.String() + `\z`)
-	if err != nil {
-		return nil, runtimeErr("INVALID_PARAMETER_VALUE.PATTERN", "22023", "like: %s", err)
-	}
-	return re, nil
 }
