@@ -39,12 +39,7 @@ const maxJSONDepth = 256
 // jsonCost is the cost of parsing the first argument. It estimates the number of nodes from the punctuation.
 func jsonCost(a []column.Datum) int64 {
 	s := a[0].S
-	nodes := 1
-	for i := range len(s) {
-		if c := s[i]; c == ',' || c == '[' || c == '{' {
-			nodes++
-		}
-	}
+	nodes := 1 + strings.Count(s, ",") + strings.Count(s, "[") + strings.Count(s, "{")
 	return int64(len(s)) + costOfJSONNode*int64(nodes)
 }
 
@@ -53,23 +48,37 @@ type jsonParser struct {
 	s     string
 	i     int
 	depth int // the number of open arrays and objects
+
+	skipping bool // values are only checked, and their nodes are nil
 }
 
 // parseJSON parses one value. Only white space may follow it.
-func parseJSON(s string) (*jsonNode, bool) {
+func parseJSON(s string) (*jsonNode, bool) { return parseJSONAlong(s, nil) }
+
+// parseJSONAlong is parseJSON for a caller that only calls find with path. It leaves out the members of objects that the
+// path does not lead through.
+func parseJSONAlong(s string, path []jsonStep) (*jsonNode, bool) {
 	p := &jsonParser{s: s}
-	n, ok := p.value()
+	n, ok := p.value(path)
 	p.space()
 	return n, ok && p.i == len(s)
 }
 
 func (p *jsonParser) space() {
-	for p.i < len(p.s) && strings.IndexByte(" \t\r\n", p.s[p.i]) >= 0 {
+	for p.i < len(p.s) && p.s[p.i] <= ' ' && strings.IndexByte(" \t\r\n", p.s[p.i]) >= 0 {
 		p.i++
 	}
 }
 
-func (p *jsonParser) value() (*jsonNode, bool) {
+// node returns a new node, or nil while skipping.
+func (p *jsonParser) node(kind jsonKind, text string) *jsonNode {
+	if p.skipping {
+		return nil
+	}
+	return &jsonNode{kind: kind, text: text}
+}
+
+func (p *jsonParser) value(path []jsonStep) (*jsonNode, bool) {
 	p.space()
 	if p.i >= len(p.s) || p.depth > maxJSONDepth {
 		return nil, false
@@ -78,12 +87,12 @@ func (p *jsonParser) value() (*jsonNode, bool) {
 	switch c := p.s[p.i]; {
 	case c == '{' || c == '[':
 		p.depth++
-		n, ok := p.group(c)
+		n, ok := p.group(c, path)
 		p.depth--
 		return n, ok
 	case c == '"' || c == '\'': // Spark allows single quotes by default
 		s, ok := p.str(c)
-		return &jsonNode{kind: jsonString, text: s}, ok
+		return p.node(jsonString, s), ok
 	case c == '-' || isDigit(c):
 		return p.number()
 	}
@@ -94,7 +103,7 @@ func (p *jsonParser) value() (*jsonNode, bool) {
 	}{{"true", jsonBool}, {"false", jsonBool}, {"null", jsonNull}} {
 		if strings.HasPrefix(p.s[p.i:], w.word) {
 			p.i += len(w.word)
-			return &jsonNode{kind: w.kind, text: w.word}, true
+			return p.node(w.kind, w.word), true
 		}
 	}
 	return nil, false
@@ -102,7 +111,7 @@ func (p *jsonParser) value() (*jsonNode, bool) {
 
 func (p *jsonParser) number() (*jsonNode, bool) {
 	from := p.i
-	for p.i < len(p.s) && strings.IndexByte("+-.eE0123456789", p.s[p.i]) >= 0 {
+	for p.i < len(p.s) && (isDigit(p.s[p.i]) || strings.IndexByte("+-.eE", p.s[p.i]) >= 0) {
 		p.i++
 	}
 
@@ -117,18 +126,23 @@ func (p *jsonParser) number() (*jsonNode, bool) {
 	if d == "" || !isDigit(d[0]) || leadingZero {
 		return nil, false
 	}
-	return &jsonNode{kind: jsonNumber, text: text}, true
+	return p.node(jsonNumber, text), true
 }
 
 // group parses an array or an object, whose opening bracket is at the current offset.
-func (p *jsonParser) group(open byte) (*jsonNode, bool) {
-	n := &jsonNode{kind: jsonArray}
-	shut := byte(']')
+func (p *jsonParser) group(open byte, path []jsonStep) (*jsonNode, bool) {
+	kind, shut := jsonArray, byte(']')
 	if open == '{' {
-		n.kind = jsonObject
-		shut = '}'
+		kind, shut = jsonObject, '}'
 	}
+	n := p.node(kind, "")
 	p.i++
+
+	// The name of a member is looked up in each element of an array, so there it does not use up a step.
+	below := path
+	if len(path) > 0 && (kind == jsonObject || path[0].index != stepMember) {
+		below = path[1:]
+	}
 
 	for first := true; ; first = false {
 		p.space()
@@ -140,7 +154,8 @@ func (p *jsonParser) group(open byte) (*jsonNode, bool) {
 			return n, true
 		}
 
-		if open == '{' {
+		wanted := n != nil
+		if kind == jsonObject {
 			c := p.s[p.i]
 			if c != '"' && c != '\'' {
 				return nil, false
@@ -151,15 +166,20 @@ func (p *jsonParser) group(open byte) (*jsonNode, bool) {
 				return nil, false
 			}
 			p.i++
-			n.keys = append(n.keys, key)
+			if wanted = wanted && (len(path) == 0 || key == path[0].key); wanted {
+				n.keys = append(n.keys, key)
+			}
 		}
 
-		v, ok := p.value()
+		p.skipping = !wanted
+		v, ok := p.value(below)
 		p.space()
 		if !ok || p.i >= len(p.s) {
 			return nil, false
 		}
-		n.vals = append(n.vals, v)
+		if wanted {
+			n.vals = append(n.vals, v)
+		}
 
 		c := p.s[p.i]
 		p.i++
@@ -347,10 +367,10 @@ func (n *jsonNode) lastMember(key string) *jsonNode {
 
 func jsonFunctions() []function {
 	return []function{
-		fn("get_json_object", "str str", "str",
+		bound("get_json_object", "str str", "",
 			"Value at a path such as $.a[0] of a JSON string; NULL when absent or malformed.",
 			`get_json_object('{"a":"b"}', '$.a')`, "b",
-			evalGetJSON).infallible().costs(jsonCost),
+			bindGetJSON).costs(jsonCost),
 		fn("json_array_length", "str", "int",
 			"Number of elements of a JSON array; NULL for anything else.",
 			"json_array_length('[1,2,3]')", "3",

@@ -105,27 +105,43 @@ func (n *jsonNode) find(path []jsonStep) (found []*jsonNode, several bool) {
 	return found, several
 }
 
-func evalGetJSON(a []column.Datum) (column.Datum, *Error) {
-	path, ok := parseJSONPath(a[1].S)
-	if !ok {
-		return column.NullDatum, nil
+func bindGetJSON(name string, args []Expr) (Expr, error) {
+	type parsedPath struct {
+		steps []jsonStep
+		valid bool
 	}
-	n, ok := parseJSON(a[0].S)
-	if !ok {
-		return column.NullDatum, nil
-	}
+	paths := prepare(args[1], func(text string) (parsedPath, *Error) {
+		steps, valid := parseJSONPath(text)
+		return parsedPath{steps, valid}, nil
+	})
 
+	eval := func(a []column.Datum) (column.Datum, *Error) {
+		path, err := paths.of(a[1].S)
+		if !path.valid {
+			return column.NullDatum, err
+		}
+		n, ok := parseJSONAlong(a[0].S, path.steps)
+		if !ok {
+			return column.NullDatum, nil
+		}
+		return n.textAt(path.steps), nil
+	}
+	return &scalar{name: name, args: args, t: column.Of(column.String), eval: eval, safe: true}, nil
+}
+
+// textAt returns the result of get_json_object for a path.
+func (n *jsonNode) textAt(path []jsonStep) column.Datum {
 	found, several := n.find(path)
 	switch {
 	case len(found) == 0:
-		return column.NullDatum, nil
+		return column.NullDatum
 	case several && len(found) > 1:
-		return (&jsonNode{kind: jsonArray, vals: found}).plain(), nil
+		return (&jsonNode{kind: jsonArray, vals: found}).plain()
 	case several:
 		// A single match of a wildcard stays JSON, so a string keeps its quotes.
 		var b strings.Builder
 		found[0].write(&b)
-		return column.Str(b.String()), nil
+		return column.Str(b.String())
 	}
-	return found[0].plain(), nil
+	return found[0].plain()
 }
