@@ -295,8 +295,12 @@ func Declare(eng *engine.Engine, args []string) error {
 	if err != nil {
 		return err
 	}
+	return found.Declare(eng)
+}
 
-	p, err := catalog.Plan(eng, found.Files)
+// Declare applies the files to eng, as a core node does.
+func (f *Found) Declare(eng *engine.Engine) error {
+	p, err := catalog.Plan(eng, f.Files)
 	if err != nil {
 		return err
 	}

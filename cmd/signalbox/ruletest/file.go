@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"signalbox/cmd/signalbox/folder"
 	"signalbox/internal/quantity"
 	"signalbox/internal/yamlfile"
 )
@@ -29,7 +30,9 @@ type file struct {
 	Fuzzy bool     `yaml:"fuzzy_compare,omitempty"`
 
 	Tests []*test `yaml:"tests"`
-	name  string  // the path of the file
+
+	name  string        // the path of the file
+	found *folder.Found // the files of the pipeline, once a test has needed them
 }
 
 // test is one test case. It describes the input of a pipeline that starts empty, and the expected alerts and rows.

@@ -177,16 +177,30 @@ func (f *file) pipeline() (paths []string, err error) {
 	return paths, nil
 }
 
-// newWorld declares the pipeline in a new engine, and prepares the readings of a test. No time has passed in the
-// result.
-func (f *file) newWorld(ctx context.Context, opt Options, t *test) (*world, error) {
-	paths, err := f.pipeline()
-	if err != nil {
-		return nil, err
+// newEngine returns an engine that has the pipeline under test. It looks for the files only once, because that parses
+// every YAML file in their folder, including this one.
+func (f *file) newEngine() (*engine.Engine, error) {
+	if f.found == nil {
+		paths, err := f.pipeline()
+		if err != nil {
+			return nil, err
+		}
+		found, err := folder.Paths(paths)
+		if err != nil {
+			return nil, err
+		}
+		f.found = &found
 	}
 
 	eng := engine.New(core.EngineOptions())
-	if err := folder.Declare(eng, paths); err != nil {
+	return eng, f.found.Declare(eng)
+}
+
+// newWorld declares the pipeline in a new engine, and prepares the readings of a test. No time has passed in the
+// result.
+func (f *file) newWorld(ctx context.Context, opt Options, t *test) (*world, error) {
+	eng, err := f.newEngine()
+	if err != nil {
 		return nil, err
 	}
 	eng.SetExternalURL(t.URL)
