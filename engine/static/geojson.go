@@ -211,8 +211,9 @@ func (t *reader) eachFeature(_ io.Reader, row func(line int) error) error {
 			properties = map[string]json.RawMessage{"id": f.ID}
 			maps.Copy(properties, f.Properties)
 		}
-		if err := t.storeObject(properties, f.line); err != nil {
-			return err
+		clear(t.cells)
+		for name, value := range properties { // unordered: each name sets its own column
+			t.storeMember(member{name, string(value)}, f.line)
 		}
 
 		if o := t.geo.ordinal; o >= 0 {

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"signalbox/engine/column"
 )
 
 // eachJSON loads each object of JSON Lines or of a JSON array into t.cells, and calls row for it. An absent key is
@@ -22,9 +24,9 @@ func (t *reader) eachJSON(text io.Reader, row func(line int) error) error {
 		}
 	}
 
+	var object json.RawMessage
 	for in.More() {
 		line := lines.at(in.InputOffset()) // where the object begins
-		var object map[string]json.RawMessage
 		err := in.Decode(&object)
 		if err == nil {
 			err = t.storeObject(object, line)
@@ -91,30 +93,44 @@ func jsonError(line int, err error) error {
 	return err
 }
 
-// storeObject stores the values of a JSON object in t.cells. A value that is not a string keeps its JSON text.
-func (t *reader) storeObject(object map[string]json.RawMessage, line int) error {
-	clear(t.cells)
-	for name, raw := range object { // unordered: each key sets its own column
-		o := t.ordinal(name)
-		if o < 0 {
-			t.noteUndeclared(line, name)
-			continue
-		}
-		t.named[o] = true
-		if string(raw) == "null" {
-			continue
-		}
+// storeObject stores the values of a JSON object in t.cells. A value that is not a string keeps its JSON text. After an
+// error, nothing has changed.
+func (t *reader) storeObject(object []byte, line int) error {
+	members, err := t.objects.split(object)
+	if err != nil {
+		return err
+	}
 
-		t.cells[o] = cell{string(raw), true}
-		if raw[0] == '"' {
-			if err := json.Unmarshal(raw, &t.cells[o].text); err != nil {
-				return fmt.Errorf("line %d: key %q: %w", line, name, err)
-			}
-		} else if t.writesComma && t.schema.Fields[o].Type.Kind.IsNumeric() {
-			t.cells[o].text = strings.Replace(t.cells[o].text, ".", ",", 1)
-		}
+	clear(t.cells)
+	for _, m := range members {
+		t.storeMember(m, line)
 	}
 	return nil
+}
+
+func (t *reader) storeMember(m member, line int) {
+	o := t.ordinal(m.name)
+	if o < 0 {
+		t.noteUndeclared(line, m.name)
+		return
+	}
+
+	t.named[o] = true
+	if m.value == "null" {
+		t.cells[o] = cell{}
+		return
+	}
+
+	text, kind := m.value, t.schema.Fields[o].Type.Kind
+	if text[0] == '"' {
+		text = unquote(text)
+	} else if t.writesComma && kind.IsNumeric() {
+		text = strings.Replace(text, ".", ",", 1)
+	}
+	if kind.Storage() == column.StoreDict {
+		text = strings.Clone(text) // A stored string must not hold on to its whole object.
+	}
+	t.cells[o] = cell{text, true}
 }
 
 // lineCounter is a reader that records where lines end. It maps a decoder's offset to a line, although the decoder

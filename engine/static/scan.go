@@ -43,21 +43,16 @@ func isJSONLines(text string) bool {
 // eachJSONLine is eachJSON for one object per line, so that a malformed line affects no other.
 func (t *reader) eachJSONLine(text io.Reader, row func(line int) error) error {
 	in := bufio.NewScanner(text)
-	object := map[string]json.RawMessage{}
 	in.Buffer(nil, maxCell)
 	for line := 1; in.Scan(); line++ {
-		if afterComments(in.Text()) == "" {
+		if !bytes.HasPrefix(in.Bytes(), []byte("{")) && afterComments(in.Text()) == "" {
 			continue
 		}
 
-		clear(object)
-		err := json.Unmarshal(in.Bytes(), &object)
+		err := t.storeObject(in.Bytes(), line)
 		if err != nil {
 			strict, _ := io.ReadAll(newLenientJSON(bytes.NewReader(in.Bytes()))) // Reading from memory cannot fail.
-			err = json.Unmarshal(strict, &object)
-		}
-		if err == nil {
-			err = t.storeObject(object, line)
+			err = t.storeObject(strict, line)
 		}
 
 		if err != nil {

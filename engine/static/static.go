@@ -96,7 +96,8 @@ type reader struct {
 	header   header   // the header of CSV
 	ordinals []int    // for each field of the header, its column or -1
 
-	cells []cell // the current row, by column
+	cells   []cell // the current row, by column
+	objects objectSplitter
 
 	// These fields match the names in the file with the declared columns.
 	named          []bool         // for each column, whether the file has it

@@ -1,0 +1,54 @@
+package static
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestSplittingObjectsEqualsUnmarshal(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	pick := func(list ...string) string { return list[rng.IntN(len(list))] }
+	texts := []string{`"a"`, `"b"`, `""`, `"\u0061"`, `"é\n"`, "\"\xff\"", `"\ud800"`}
+
+	var splitter objectSplitter
+	valid := 0
+	for range 20_000 {
+		members := make([]string, rng.IntN(4))
+		for i := range members {
+			members[i] = pick(texts...) + pick(":", " : ") + pick(pick(texts...), "null", "-1.5e3", `{"a": [1, {}]}`)
+		}
+		object := []byte(pick("", " ") + "{" + strings.Join(members, pick(",", " ,\t")) + "}" + pick("", "\r"))
+		if rng.IntN(2) == 0 {
+			at := rng.IntN(len(object))
+			object = slices.Replace(object, at, at+rng.IntN(2), []byte(pick("", ",", "}", "]", "{}", "1", `"`))...)
+		}
+
+		var want map[string]json.RawMessage
+		wantErr := json.Unmarshal(object, &want)
+		list, err := splitter.split(object)
+		if fmt.Sprint(err) != fmt.Sprint(wantErr) {
+			t.Fatalf("%q: the error is %v, want %v", object, err, wantErr)
+		}
+		if err != nil {
+			continue
+		}
+
+		valid++
+		got := map[string]string{}
+		for _, m := range list {
+			got[m.name] = m.value
+		}
+		if !maps.EqualFunc(got, want, func(g string, w json.RawMessage) bool { return g == string(w) }) {
+			t.Fatalf("%q: got %q, want %q", object, got, want)
+		}
+	}
+
+	if valid < 10_000 || valid > 19_000 {
+		t.Errorf("%d of the objects were valid, want a mixture", valid)
+	}
+}
