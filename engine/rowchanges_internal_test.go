@@ -192,6 +192,52 @@ func TestEditsAreRefusedAfterAnotherOne(t *testing.T) {
 	}
 }
 
+func TestLookupsByKeyEqualScans(t *testing.T) {
+	p := newPlant(t, limitsTable+" OPTIONS (key 'freezer, celsius', editable 'true')")
+	rng := rand.New(rand.NewPCG(1, 2))
+	randomRow := func() []column.Datum { return limit(fmt.Sprint("f", rng.IntN(6)), float64(rng.IntN(3))) }
+
+	found := 0
+	for i := range 300 {
+		p.check(p.submit(p.state().Edit("ann", []keyed.Edit{{Row: randomRow(), Delete: rng.IntN(3) == 0}})))
+		if i%50 == 49 {
+			p.restart() // which sorts the rows
+		}
+
+		row := randomRow()
+		for _, query := range []string{
+			"SELECT * FROM limits WHERE %s = '%s' AND celsius = %vD",
+			"SELECT * FROM limits WHERE %s = '%s' AND celsius >= %vD",
+			"SELECT * FROM limits WHERE %s = '%s' OR celsius = %vD",
+			"SELECT *, (SELECT count(*) FROM limits) FROM limits WHERE %s = '%s' AND celsius = %vD",
+		} {
+			scanned, err := p.Query(fmt.Sprintf(query, "lower(freezer)", row[0].S, row[1].F))
+			p.check(err)
+			p.want(fmt.Sprintf(query, "freezer", row[0].S, row[1].F), strings.Join(rowTexts(scanned), "; "))
+		}
+		found += p.state().Captured.Lookup(row).Len
+	}
+
+	if found < 100 || found > 250 {
+		t.Errorf("%d of 300 keys were found, want about two thirds", found)
+	}
+}
+
+func TestALookupByKeyHoldsOneRow(t *testing.T) {
+	p := newPlant(t, editableLimits)
+	p.check(p.submit(p.state().Edit("ann", []keyed.Edit{{Row: limit("b", -18)}, {Row: limit("a", -20)}})))
+
+	prepared, err := p.Prepare("SELECT l.celsius FROM limits l WHERE freezer = 'b'")
+	p.check(err)
+	v, err := p.View(prepared)
+	p.check(err)
+	rows, err := v.Run(QueryLimits{MaxRows: 1})
+	p.check(err)
+	if got := rowTexts(rows); !slices.Equal(got, []string{"-18.0"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestPolls(t *testing.T) {
 	p := newPlant(t, polledLimits)
 	failure := keyed.Failure{Since: 1, Polls: 3, Cause: "refused"}

@@ -270,7 +270,7 @@ func (e *Engine) readRelation(v *View, r *relation) (viewTable, error) {
 	name := strings.ToLower(r.Name)
 	switch {
 	case r.Kind == ddl.KindStatic:
-		return lazyRows(r.CurrentRows()), nil
+		return readStatic(v, r), nil
 	case r.Kind == ddl.KindStream:
 		parts, err := e.readStream(v, name, r)
 		v.parts[name] = parts
@@ -287,6 +287,23 @@ func (e *Engine) readRelation(v *View, r *relation) (viewTable, error) {
 		b, _, _ := c.List()
 		return b
 	}), nil
+}
+
+// readStatic captures the rows of a static table. If the query names the whole key of a reference table, it gets only
+// that row.
+func readStatic(v *View, r *relation) viewTable {
+	rows := r.CapturedRows()
+	if rows == nil {
+		return lazyRows(r.CurrentRows())
+	}
+
+	name := r.Name
+	return lazyRows(func() *column.Batch {
+		if fixed := batch.FixedColumns(v.query.Root, name); fixed != nil && rows.HasWholeKey(fixed) {
+			return rows.Lookup(fixed)
+		}
+		return rows.Batch()
+	})
 }
 
 // readWindows captures the rows of <table>$windows.

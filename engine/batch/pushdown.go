@@ -3,6 +3,7 @@ package batch
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
@@ -165,6 +166,31 @@ func (o Order) forInput(n plan.Node) Order {
 		}
 	}
 	return out
+}
+
+// FixedColumns returns, for a query that reads nothing but table, the value that its WHERE clause demands in each column
+// of the table, or NULL for a column that may have several. It returns nil for any other query.
+func FixedColumns(root plan.Node, table string) []column.Datum {
+	inputs := plan.Inputs(root)
+	if len(inputs) != 1 {
+		return nil
+	}
+	filter, isFilter := root.(*plan.Filter)
+	scan, isScan := inputs[0].(*plan.Scan)
+	if !isFilter || !isScan || !strings.EqualFold(scan.Table, table) {
+		return FixedColumns(inputs[0], table)
+	}
+
+	values := slices.Repeat([]column.Datum{column.NullDatum}, len(scan.Out.Fields))
+	for _, cond := range plan.SplitAnd(filter.Cond) {
+		if op, _ := expr.OperatorOf(cond); op != "=" {
+			continue
+		}
+		if r, ok := rangeOf(cond); ok && len(r.Intervals) == 1 {
+			values[r.Column] = r.Intervals[0].Lo
+		}
+	}
+	return values
 }
 
 // maxIntervals limits the length of a list of values that is pushed down, because each value is compared with each

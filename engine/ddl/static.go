@@ -22,14 +22,19 @@ const (
 // CurrentRows captures the rows of a static table. The returned function may be called at any later time. For a
 // reference table, it takes time in proportion to the number of rows.
 func (r *Relation) CurrentRows() func() *column.Batch {
-	if r.captured != nil {
-		return r.captured.Batch
-	}
-	if r.Keyed != nil {
-		return r.Keyed.Capture().Batch
+	if captured := r.CapturedRows(); captured != nil {
+		return captured.Batch
 	}
 	rows := r.Rows.Frozen()
 	return func() *column.Batch { return rows }
+}
+
+// CapturedRows captures the rows of a reference table. It returns nil for any other table.
+func (r *Relation) CapturedRows() *keyed.Rows {
+	if r.captured == nil && r.Keyed != nil {
+		return r.Keyed.Capture()
+	}
+	return r.captured
 }
 
 // RowCount is the number of rows of a static table.

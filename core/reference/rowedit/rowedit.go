@@ -54,10 +54,11 @@ func Plan(table *keyed.State, r Request, ask func(sql string) string) (*Edit, er
 	// means no row.
 	current := p.key.over(slices.Repeat([]column.Datum{column.NullDatum}, len(table.Schema.Fields)))
 	edit := &Edit{Delete: r.Delete, Expect: new(uint64)}
-	at, exists := table.Find(current)
+	stored := table.Captured.Lookup(current)
+	exists := stored.Len > 0
 	if exists {
-		current = table.Rows().Row(at)
-		*edit.Expect = keyed.RowVersion(table.Rows(), at)
+		current = stored.Row(0)
+		*edit.Expect = keyed.RowVersion(stored, 0)
 	}
 
 	if why := p.conflict(current, exists); why != "" {

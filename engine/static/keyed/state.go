@@ -42,6 +42,7 @@ func (s *State) key() key {
 }
 
 // Find returns the index in Rows of the row that has the same key as row, which must have a value for each column.
+// It is for many searches: for a single one, Captured.Lookup avoids building Rows.
 func (s *State) Find(row []column.Datum) (int, bool) {
 	wanted := column.NewBatch(s.Schema, 1)
 	k := s.key()

@@ -183,6 +183,42 @@ func (k key) merge(slots *column.Batch, sorted int, isDead []bool) []int32 {
 type Rows struct {
 	Len   int
 	batch func() *column.Batch
+
+	// These are the fields of the Table, as they were.
+	key    key
+	slots  *column.Batch
+	sorted int
+	dead   []int32
+}
+
+// HasWholeKey reports whether no key column of a row is NULL.
+func (r *Rows) HasWholeKey(row []column.Datum) bool {
+	return !slices.ContainsFunc(r.key, func(at int) bool { return row[at].Null })
+}
+
+// Lookup returns a batch with the row that has the same key as row, or an empty batch. row must have a value for each
+// column. Lookup takes time in proportion to the changes since the table was last compacted.
+func (r *Rows) Lookup(row []column.Datum) *column.Batch {
+	none := column.NewBatch(r.slots.Schema, 0)
+	if !r.HasWholeKey(row) {
+		return none
+	}
+	wanted := column.NewBatch(r.slots.Schema, 1)
+	wanted.AppendRow(row...)
+
+	// Of the slots with one key, only the newest can be live.
+	slot, found := r.key.search(r.slots, r.sorted, wanted, 0)
+	for recent := r.slots.Len - 1; recent >= r.sorted; recent-- {
+		if r.key.compare(wanted, 0, r.slots, recent) == 0 {
+			slot, found = recent, true
+			break
+		}
+	}
+
+	if !found || slices.Contains(r.dead, int32(slot)) {
+		return none
+	}
+	return Copy(r.slots, []int32{int32(slot)})
 }
 
 // Batch returns the rows in key order. The first call takes time in proportion to their number.
@@ -204,12 +240,13 @@ func (t *Table) Capture() *Rows {
 		c.Nulls = slices.Clone(c.Nulls) // appending rows still changes the last word of the bitmap
 	}
 
-	t.capture = &Rows{Len: t.Len(), batch: sync.OnceValue(func() *column.Batch {
+	t.capture = &Rows{Len: t.Len(), key: k, slots: slots, sorted: sorted, dead: dead}
+	t.capture.batch = sync.OnceValue(func() *column.Batch {
 		isDead := make([]bool, slots.Len)
 		for _, slot := range dead {
 			isDead[slot] = true
 		}
 		return slots.Pick(k.merge(slots, sorted, isDead))
-	})}
+	})
 	return t.capture
 }
