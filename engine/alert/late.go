@@ -23,6 +23,10 @@ func (o *observer) takeLate(a instance, x *reading, in arrival) {
 	if !x.informs() && r.timing.Absent == 0 && a.Over() && !a.journal.unsettled() {
 		return
 	}
+	// A bridge that repeats the last reading of a dead device must not restart the timer of absent_for.
+	if !x.informs() && r.timing.Absent > 0 && x.at == a.Last() && o.Row == nil {
+		return
+	}
 
 	e := readingInput(x)
 	e.row = o.windowOf(x.row)
