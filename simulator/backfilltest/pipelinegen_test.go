@@ -80,6 +80,7 @@ func operators() []operator {
 		{"calendar period", (*queryWriter).period},
 		{"session", (*queryWriter).session},
 		{timeWeightedOperator, (*queryWriter).timeWeighted},
+		{timeWeightedOperator, (*queryWriter).timeWeighted}, // twice, because it declines most inputs
 		{"over", (*queryWriter).over},
 		{"over", (*queryWriter).fold},
 		{"dedup", (*queryWriter).dedup},
