@@ -2,7 +2,9 @@ package static
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +18,37 @@ import (
 // eachJSON loads each object of JSON Lines or of a JSON array into t.cells, and calls row for it. An absent key is
 // NULL.
 func (t *reader) eachJSON(text io.Reader, row func(line int) error) error {
-	lines := &lineCounter{in: newLenientJSON(text)}
+	if t.array {
+		return t.eachLenientJSON(text, 1, row)
+	}
+
+	// Lenient reading is slow, so it begins at the first object that needs it.
+	lines := &lineCounter{in: text}
+	in := jsontext.NewDecoder(lines, asUnmarshal...)
+	for {
+		object, err := in.ReadValue()
+		if _, malformed := errors.AsType[*jsontext.SyntacticError](err); malformed {
+			rest := io.MultiReader(bytes.NewReader(in.UnreadBuffer()), text)
+			return t.eachLenientJSON(rest, lines.at(in.InputOffset()), row)
+		} else if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return cmp.Or(errors.Unwrap(err), err) // the reader's own error
+		}
+
+		line := lines.at(in.InputOffset() - int64(len(object)))
+		if err := t.storeObject(object, line); err != nil {
+			return jsonError(line, err)
+		}
+		if err := row(line); err != nil {
+			return err
+		}
+	}
+}
+
+// eachLenientJSON is eachJSON for text that begins on firstLine, and may have what lenientJSON converts.
+func (t *reader) eachLenientJSON(text io.Reader, firstLine int, row func(line int) error) error {
+	lines := &lineCounter{in: newLenientJSON(text), passed: firstLine - 1}
 	in := json.NewDecoder(lines)
 	if t.array {
 		if _, err := in.Token(); err != nil {

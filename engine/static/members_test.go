@@ -3,11 +3,15 @@ package static
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
+
+	"signalbox/engine/column"
 )
 
 func TestSplittingObjectsEqualsUnmarshal(t *testing.T) {
@@ -50,5 +54,32 @@ func TestSplittingObjectsEqualsUnmarshal(t *testing.T) {
 
 	if valid < 10_000 || valid > 19_000 {
 		t.Errorf("%d of the objects were valid, want a mixture", valid)
+	}
+}
+
+func TestStrictReadingFirstChangesNoRowOrError(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	schema := &column.Schema{Time: -1, Fields: []column.Field{{Name: "a", Type: column.Of(column.String)}}}
+	pieces := []string{`{"a": 1}`, `{"a": "x"}`, "{\"a\":\n2}", "{}", "\n", "\n", "\n", " ", `{"a": NaN}`, "// note\n", `{"a": `, "]", "7", "null"}
+
+	for range 5000 {
+		var text string
+		for range rng.IntN(8) {
+			text += pieces[rng.IntN(1+rng.IntN(len(pieces)))]
+		}
+
+		r := newReader(nil, schema, Options{})
+		read := func(each func(io.Reader, func(int) error) error) string {
+			var rows []string
+			err := each(iotest.HalfReader(strings.NewReader(text)), func(line int) error {
+				rows = append(rows, fmt.Sprint(line, r.cells))
+				return nil
+			})
+			return fmt.Sprint(rows, err)
+		}
+		want := read(func(in io.Reader, row func(int) error) error { return r.eachLenientJSON(in, 1, row) })
+		if got := read(r.eachJSON); got != want {
+			t.Fatalf("%q: got %s, want %s", text, got, want)
+		}
 	}
 }
