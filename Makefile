@@ -15,8 +15,14 @@ EDGE_LDFLAGS = $(LDFLAGS)$(if $(filter amd64,$(or $(GOARCH),$(shell $(GO) env GO
 # The linker discards DWARF, so the compiler need not write it.
 NO_DWARF := -gcflags=all=-dwarf=false
 COMPILE := -trimpath -buildvcs=false $(NO_DWARF)
+# Inlining in these packages would add 3 % to the agent, whose work on readings is elsewhere.
+EDGE_COLD := text/... crypto/x509/... crypto/tls net/http/... github.com/spf13/... github.com/goccy/... \
+	github.com/emicklei/... github.com/prometheus/... signalbox/cmd/... signalbox/engine/analyze signalbox/engine/sql \
+	signalbox/engine/ddl/... signalbox/edge/reduce/reducesql
 # Lint and tests compile as make build does, and so share its cache.
 ALIKE   := CGO_ENABLED=0 GOFLAGS='$(COMPILE)'
+# $(call programs,NAMES,FLAGS)
+programs = $(if $(1),CGO_ENABLED=0 $(GO) build $(COMPILE) $(2) -o $(BIN)/ $(1:%=./cmd/%))
 
 .DEFAULT_GOAL := help
 .PHONY: help build install install-files release demo bench age pi
@@ -25,8 +31,8 @@ help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build the four programs into bin/
-	@CGO_ENABLED=0 $(GO) build $(COMPILE) -ldflags '$(LDFLAGS)' -ldflags './cmd/signalbox-edge=$(EDGE_LDFLAGS)' \
-		-o $(BIN)/ $(BINS:%=./cmd/%)
+	@$(call programs,$(filter-out signalbox-edge,$(BINS)),-ldflags '$(LDFLAGS)')
+	@$(call programs,$(filter signalbox-edge,$(BINS)),-ldflags '$(EDGE_LDFLAGS)' $(EDGE_COLD:%=-gcflags='%=-l -dwarf=false'))
 
 # sudo often has no Go in its path: then what make build has built is installed.
 install: $(if $(shell command -v $(GO)),build) install-files ## install programs, examples and docs under PREFIX (/usr/local)
