@@ -249,6 +249,26 @@ func TestASharedAlertEndsIfNoDeviceClaimsIt(t *testing.T) {
 	}
 }
 
+func TestAnUnclaimedAlertIsNoSilentDevice(t *testing.T) {
+	w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", "from: door, expr: n >= 60")
+	w.read(w.links[0], 70)
+	w.entry(fsm.RaiseItem(engine.Level))
+	w.read(w.links[0], 10)
+	w.pass(65)
+
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: High, from: door, expr: n >= 60, by: [bus], absent_for: 30s}]}]"))
+	w.pass(5)
+	w.expectActive("after the edit", "b0 no-data")
+}
+
+func TestAnAlertEndsAfterAnEditRemovesItsCondition(t *testing.T) {
+	w := sourceNetwork(t, engine.Level, "", "from: door, by: [bus], absent_for: 1h, expr: n >= 60")
+	w.read(w.links[0], 70)
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: High, from: door, by: [bus], absent_for: 1h}]}]"))
+	w.read(w.links[0], 70)
+	w.expectAlerts("after the next reading", "High firing", "High resolved")
+}
+
 func TestTheLevelRisesDuringABacklog(t *testing.T) {
 	w := sourceNetwork(t, feature.AlertReplays.Level()-1, "", "from: door, expr: n >= 60, value: n, by: [bus]")
 	l := w.links[0]

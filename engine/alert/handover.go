@@ -37,6 +37,11 @@ func (r *ruleState) setHeir(h heir) {
 // unassigned returns the packed key under which the shared alert waits.
 func (r *ruleState) unassigned() string { return strings.Repeat("\x00", len(r.def.by)) }
 
+// isUnclaimed reports whether key k is that of a shared alert which no device has continued. It stands for no device.
+func (r *ruleState) isUnclaimed(k int32) bool {
+	return r.def.heir.id != "" && r.packed[k] == r.def.heir.packed && r.packed[k] == r.unassigned()
+}
+
 // takeShared takes over the active alert of a rule that has only gained its default by, and reports whether it did.
 func (r *ruleState) takeShared(old *ruleState) bool {
 	gainsKey := r.def.ByDevice && len(old.def.by) == 0 && len(Changes(old.def.Rule, r.def.Rule)) == 0
@@ -61,7 +66,7 @@ func (r *ruleState) handOver(k int32, cond, resolve tri, now int64) {
 		return
 	}
 
-	waits := r.packed[from] == r.unassigned()
+	waits := r.isUnclaimed(from)
 	isNew := r.keys[k].decided == 0 && r.keys[k].seq == 0
 	switch {
 	case cond == yes && r.keys[k].seq == 0 && waits:

@@ -105,7 +105,13 @@ func (a instance) apply(x *reading, since int64, why string) {
 	was := a.Active()
 	unconfirmed := a.Unconfirmed() != 0
 
-	switch a.Read(x.at, x.cond, x.resolve, mayStart, &r.timing) {
+	// An alert may stem from before an edit removed expr. The condition is always NULL since, and would never clear it.
+	cond := x.cond
+	if was && cond == null && r.def.Expr == "" && r.replays() {
+		cond = no
+	}
+
+	switch a.Read(x.at, cond, x.resolve, mayStart, &r.timing) {
 	case alertstate.HeldBack:
 		r.set.stats.Limited++
 	case alertstate.Refuted:

@@ -283,7 +283,7 @@ func (r *ruleState) adopt(old *ruleState) {
 	keepsColumns := sameColumns && old.features().Has(feature.AlertEpisodes)
 	r.updateAll(func(*key) bool { return true }, func(a instance) {
 		a.Retime(&r.timing)
-		if a.judged.result == resultNoRow && r.timing.Absent > 0 {
+		if (a.judged.result == resultNoRow || old.isUnclaimed(a.k)) && r.timing.Absent > 0 {
 			a.Forget(&r.timing)
 		}
 		// The new rule has an empty timer heap. Resetting queued makes update schedule the key in it.
