@@ -51,3 +51,20 @@ func TestASlowBacklogKeepsItsIncidents(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowBacklogIsNotTakenForASlowClock(t *testing.T) {
+	w := sourceNetwork(t, engine.Level, generatedTables, "from: peaks, value: n, expr: n >= 60")
+	l := w.links[0]
+	l.capacity = 1 // Each window of the backlog arrives at the same age.
+	for at := range 380 {
+		n := int64(10)
+		if at >= 120 && at < 150 {
+			n = 70
+		}
+		l.down = at >= 10 && at < 170
+		w.read(l, n)
+	}
+
+	w.expectAlerts("the incident was over when the bus returned")
+	w.expectEpisodes("[{120 150 70 70}]")
+}

@@ -244,6 +244,8 @@ func (c *classifier) clockError(l *lag, stamp int64, sender string) int64 {
 		return l.observeStuck(c.Tick-stamp, c.Tick)
 	case c.features.Has(feature.AlertDeviceTime) && c.overtakes(sender) && !l.fits(c.Tick-stamp):
 		// An outage explains the row's age.
+	case c.replays && (c.Held || c.WithBacklog) && !l.fits(c.Tick-stamp):
+		// So it does for a table's row. Held rows are all equally old, as are those of a backlog that arrives slowly.
 	default:
 		return l.observe(c.Tick-stamp, c.Tick)
 	}

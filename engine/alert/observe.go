@@ -57,6 +57,8 @@ type Observation struct {
 	// Overtakes reports whether an agent's live readings are arriving ahead of its backlog. Nil means that no agent's
 	// are.
 	Overtakes func(agent string) bool
+	// WithBacklog stands in for Overtakes if Agent is nil. It says that some sender of the entry has a backlog.
+	WithBacklog bool
 	// HeldUp reports whether an agent's live readings were held up on their way, so that a backlog may follow them. It
 	// may be nil.
 	HeldUp func(agent string) bool

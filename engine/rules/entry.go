@@ -281,6 +281,7 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 	}
 	if in.agent == nil {
 		how.Senders = func(f func(agent string)) { r.eachSender(s, f) }
+		how.WithBacklog = len(r.overtaking) > 0
 	}
 
 	r.explainDelay(rule, from, &how)
