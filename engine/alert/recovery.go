@@ -342,6 +342,7 @@ func (s *Set) BeginReplays() []Transition {
 	for _, r := range s.rules {
 		r.updateAll(func(k *key) bool { return k.outage != nil }, func(a instance) {
 			x := a.recovery
+			rest := x.restOfBacklog()
 			x.finishMerge(a)
 			x.release(a)
 			if x.past != nil {
@@ -352,9 +353,43 @@ func (s *Set) BeginReplays() []Transition {
 				v.enterJournal(a)
 			}
 			*x = recovery{}
+
+			if rest != nil {
+				a.continueAsStrays(rest)
+			}
+		})
+
+		r.updateAll(func(k *key) bool { return k.Unconfirmed() != 0 }, func(a instance) {
+			// The backlog may show that the alert never fired, so its replay starts before that.
+			if j := a.openJournal(); j.floor < a.Presumed() {
+				j.base.Unpresume(&r.timing)
+				j.base.texts.fired = 0
+			}
 		})
 	}
 	return s.takeTransitions()
+}
+
+// restOfBacklog returns the state in which the rest of a half-delivered backlog is to be evaluated, or nil if there is
+// no such backlog.
+func (x *recovery) restOfBacklog() *strays {
+	if !x.merges() {
+		return nil
+	}
+	// finishMerge records an episode that is firing as far as it is known.
+	return &strays{state: checkpoint{machine: x.past.machine, texts: x.past.texts.clone(), announced: x.past.State() == firing}}
+}
+
+// continueAsStrays lets the rest of a backlog, which is older than any journal, add its historical episodes.
+func (a instance) continueAsStrays(rest *strays) {
+	late := a.lateness()
+	late.strays = rest
+	a.setLateness(late)
+
+	// A live episode that has spanned the outage must not hide the episodes in it.
+	if a.State() == resolved {
+		a.texts().start = a.At()
+	}
 }
 
 // enterJournal adds a verdict to the key's journal as a late reading.

@@ -34,6 +34,7 @@ type scene struct {
 	frontier int64 // up to which it has sent everything
 	parkedAt int64
 	suffix   string // of the name of the rule
+	level    int
 }
 
 func (s *scene) Heard(int, string) int64 { return s.frontier }
@@ -148,6 +149,10 @@ func (s *scene) do(verb string, args []string) {
 		changed = s.set.Deleted(0, s.rows([]string{"-"}), s.now, s.now-600*second)
 	case "retire":
 		changed, _ = s.set.Forget(0, device, s.now, "retired")
+	case "upgrade":
+		s.level = feature.NewestLevel
+		s.set.Attach(s, feature.At(s.level))
+		changed = s.set.BeginReplays()
 	case "erase":
 		changed = s.set.Erase(0, device, s.now)
 	default:
@@ -183,7 +188,7 @@ func (s *scene) step(at, verb string, args []string) {
 	var err error
 	s.set, err = DecodeSet(s.set.Encode(nil), Options{})
 	s.must(err)
-	s.set.Attach(s, feature.At(feature.NewestLevel))
+	s.set.Attach(s, feature.At(s.level))
 }
 
 // result describes the transitions since the last event, the open episodes if asked for, and the phase.
@@ -255,9 +260,13 @@ func (s *scene) run(line string) string {
 	switch {
 	case len(words) == 0 || words[0] == "#":
 		return line
-	case words[0] == "rule" || words[0] == "table":
+	case words[0] == "rule" || words[0] == "table" || words[0] == "old":
 		*s = scene{t: s.t, set: newSet(s.t), now: scriptStart, frontier: scriptStart, table: words[0] == "table"}
-		s.set.Attach(s, feature.At(feature.NewestLevel))
+		s.level = feature.NewestLevel
+		if words[0] == "old" {
+			s.level = feature.AlertReplays.Level() - 1
+		}
+		s.set.Attach(s, feature.At(s.level))
 		s.set.Watch("bus", s.now)
 		s.declare(strings.Join(words[1:], " "))
 		return line

@@ -76,6 +76,10 @@ func (a instance) runStrays(run func(past instance)) {
 
 	a.late.strays.state = state
 	for i := range found {
-		a.publishFound(&found[i])
+		if e := &found[i]; e.announced { // Its beginning has a record; see restOfBacklog.
+			a.replace(e, e.Start, e.Acked)
+		} else {
+			a.publishFound(e)
+		}
 	}
 }

@@ -26,6 +26,14 @@ func (m *Machine) Presume(at, since int64, w *Timing) {
 	m.Retime(w)
 }
 
+// Unpresume takes the checkpoint of an unconfirmed alert back to when it was pending.
+func (m *Machine) Unpresume(w *Timing) {
+	m.state = Pending
+	m.emitted = Pending
+	m.at = m.episode
+	m.Retime(w)
+}
+
 // Interrupt records that readings may have been lost since the given time. A pending alert then fires as unconfirmed,
 // unless Confirm is called first.
 func (m *Machine) Interrupt(since int64) {
