@@ -227,8 +227,9 @@ func positions(all []heard) (now, kinds []string) {
 	return now, kinds
 }
 
-// crossings computes the transitions of VehicleFilling, as "vehicle state at".
-func crossings(all []heard) (out []string) {
+// crossings computes the transitions of VehicleFilling, as "vehicle state at". old says that the readings are older
+// than max_age, so that an episode that no reading ends stops at the last one.
+func crossings(all []heard, old bool) (out []string) {
 	type state struct {
 		newest time.Time
 		firing bool
@@ -251,6 +252,12 @@ func crossings(all []heard) (out []string) {
 		if was := s.firing; !was && load >= fillingAt || was && load < emptyBelow {
 			s.firing = !was
 			out = append(out, fmt.Sprintf("%s %s %s", h.vehicle, map[bool]string{true: "firing", false: "resolved"}[s.firing], h.body.Tst.UTC().Format(stamp)))
+		}
+	}
+
+	for vehicle, s := range vehicles {
+		if old && s.firing {
+			out = append(out, fmt.Sprintf("%s resolved %s", vehicle, s.newest.UTC().Format(stamp)))
 		}
 	}
 	slices.Sort(out)
@@ -282,7 +289,7 @@ func TestHelsinki(t *testing.T) {
 	c.holds(t, events, kinds)
 	c.holds(t, crowding, beside(all, capacities))
 	c.boardings(t, all)
-	sameTransitions(t, history, crossings(all))
+	sameTransitions(t, history, crossings(all, true))
 	sameTransitions(t, now, nil) // the past is not published as if it were now
 
 	one, err := filepath.Glob(filepath.Join(dir, "serviceJourneyChangeSameStopWithoutDeadRun", "*.dump"))
@@ -296,7 +303,7 @@ func TestHelsinki(t *testing.T) {
 		today[i].body.Tst = today[i].body.Tst.Add(by)
 	}
 	c.holds(t, vehicleLoad, loads(append(slices.Clone(all), today...)))
-	sameTransitions(t, now, liveOf(crossings(today)))
+	sameTransitions(t, now, liveOf(crossings(today, false)))
 	expectPages(t, c.all)
 	c.samples(t, broker.URL, dir)
 }
