@@ -48,7 +48,7 @@ func TestLateEpisodesShareOneSummary(t *testing.T) {
 				for _, bus := range []string{"b1", "b2", "b3"} {
 					time.Sleep(3 * time.Second)
 					at := time.Now().Add(-time.Hour).UnixMicro()
-					w.index++
+					w.set(func() { w.index++ })
 					w.ob.Append(w.index, 1, nil, []alert.Transition{{ID: bus, Group: "cold", Rule: "TooWarm", From: alert.Firing,
 						To: alert.Resolved, Episode: at, At: at, Historical: true, Incident: &alert.Incident{Late: true}}})
 				}
