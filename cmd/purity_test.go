@@ -31,7 +31,7 @@ func purityViolations(p *packages.Package) (out []string) {
 // a list of forbidden packages is never complete.
 var pure = []string{
 	"archive/zip", "bytes", "cmp", "container/heap", "embed", "encoding", "encoding/base32", "encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "encoding/csv",
-	"errors", "fmt", "hash", "hash/crc32", "hash/fnv", "net/url", "sync", "sync/atomic", "io", "iter", "maps", "math", "math/big", "math/bits", "reflect", "regexp",
+	"encoding/json/jsontext", "errors", "fmt", "hash", "hash/crc32", "hash/fnv", "net/url", "sync", "sync/atomic", "io", "iter", "maps", "math", "math/big", "math/bits", "reflect", "regexp",
 	"regexp/syntax", "slices", "sort", "strconv", "strings", "text/template", "text/template/parse", "time", "unicode", "unicode/utf16", "unicode/utf8", "unsafe",
 	"weak", // engine/snapshot.go: a snapshot that was dropped is forgotten; decides memory, never a result
 	"crypto/hmac", "crypto/md5", "crypto/sha1", "crypto/sha256", "crypto/sha512", "bufio",
