@@ -169,7 +169,7 @@ func TestUpWithMistakes(t *testing.T) {
 	}
 	leftOut("grafana.json")
 	s.start()
-	s.says("found 'STREM', expected STREAM, TABLE, STREAMING TABLE or FUNCTION\n      = did you mean STREAM?")
+	s.says("found 'STREM', expected STREAM, TABLE, STREAMING TABLE, VIEW or FUNCTION\n      = did you mean STREAM?")
 	s.until("readings", func(context.Context) error {
 		if strings.Contains(s.out.String(), "readings for the stream freezers") {
 			return nil
