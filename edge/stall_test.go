@@ -91,7 +91,8 @@ func TestBacklogOfAnOutageIsHistory(t *testing.T) {
 		s := newStalls(t, cfg, 0)
 		s.perBatch.Store(int64(50 * time.Millisecond))
 		stop := s.boot(cfg)
-		s.live(20, 20, time.Second, ".."+strings.Repeat("h", 180)+"..........")
+		// This core is never told that the backlog is complete, so it replays the alerts after a minute without one.
+		s.live(20, 20, time.Second, ".."+strings.Repeat("h", 180)+strings.Repeat(".", 80))
 		demoted := s.a.Status().Demoted
 		stop()
 		if s.core.worst > time.Minute {
