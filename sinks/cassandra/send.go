@@ -95,9 +95,9 @@ func (s *Sink) round(ctx context.Context, list []statement) (left []statement, e
 		if running.Err() != nil || failures.Load() >= int64(s.opt.Concurrency) {
 			break
 		}
-		group.Go(func() (err error) {
-			defer panics.From(ctx).Recover("a request to Cassandra", &err)
-			err = s.executeAll(running, list, request)
+		group.Go(func() (fatal error) {
+			defer panics.From(ctx).Recover("a request to Cassandra", &fatal)
+			err := s.executeAll(running, list, request)
 			switch {
 			case err == nil:
 				failures.Store(0)
