@@ -183,7 +183,8 @@ func (s *Set) Listen(now int64) {
 func (s *Set) Pause(stream string, from, to int64) {
 	for _, r := range s.rules {
 		if r.def.Reads(stream) {
-			r.updateAll(func(k *key) bool { return k.State() == pending }, func(a instance) { a.undergo(input{kind: inputRestart, at: from, to: to}) })
+			isPending := func(k *key) bool { return k.State() == pending }
+			r.updateAll(isPending, func(a instance) { a.undergo(input{kind: inputRestart, at: from, to: to}) })
 		}
 	}
 }

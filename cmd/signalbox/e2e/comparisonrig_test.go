@@ -46,7 +46,7 @@ type site struct {
 	sharesBroker bool // devices use the broker of the MQTT sink
 	gatesOutputs bool // the node reaches that broker through a brokerGate
 
-	// upgradeStep edits pipeline.sql as the changelog says, for a build that refuses to declare it anew. It may be nil.
+	// upgradeStep edits pipeline.sql as the changelog says, for a build that refuses to declare it again. It may be nil.
 	upgradeStep *strings.Replacer
 
 	sides       [sideCount]*deployment
