@@ -10,6 +10,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/column/text"
+	"signalbox/engine/plan"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
@@ -22,6 +23,7 @@ type database struct {
 	peaks    map[string]peak                 // by table
 	newest   map[string]int64                // the time of the newest row, by table and strings
 	notified map[string]int64                // when each rule first fired
+	slides   map[string]int64                // of the tables with sliding windows
 
 	userTables map[string]*userTable
 	observer   *observer // nil = none
@@ -40,7 +42,19 @@ type peak struct {
 
 func newDatabase(p *project) *database {
 	return &database{versions: map[string]map[string]storedRow{}, peaks: map[string]peak{}, notified: map[string]int64{},
-		newest: map[string]int64{}, userTables: userTablesOf(p.plan.Next)}
+		newest: map[string]int64{}, slides: slidesOf(p), userTables: userTablesOf(p.plan.Next)}
+}
+
+func slidesOf(p *project) map[string]int64 {
+	slides := map[string]int64{}
+	for _, x := range p.tables {
+		for n := range plan.All(p.relation(x).Query.Root) {
+			if w, ok := n.(*plan.TimeAssign); ok && w.Size > w.Slide {
+				slides[x.name] = w.Slide
+			}
+		}
+	}
+	return slides
 }
 
 func (*database) Name() string                                 { return "database" }
@@ -111,7 +125,8 @@ func measure(s *column.Schema) int {
 	return i
 }
 
-// notePeaks looks at the newest row of each alert key. Earlier rows of the same entry are history for a rule.
+// notePeaks looks at the newest row of each alert key. Earlier rows of the same entry are history for a rule. It skips
+// sliding windows that are not full, as rules do; the tables with such windows show their ends.
 func (d *database) notePeaks(b *sinks.Batch) {
 	newest := map[string]int{}
 	for i := range b.IDs {
@@ -123,7 +138,9 @@ func (d *database) notePeaks(b *sinks.Batch) {
 				time = max(time, c.Datum(i).I)
 			}
 		}
-		if !row.Deleted(b, i) && time >= d.newest[key] {
+		slide := d.slides[b.Table.Name]
+		full := slide == 0 || time < b.Time+slide
+		if !row.Deleted(b, i) && full && time >= d.newest[key] {
 			d.newest[key] = time
 			newest[key] = i
 		}

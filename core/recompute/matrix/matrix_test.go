@@ -159,8 +159,16 @@ func runRules(t *testing.T, p *project, peaks map[string]peak) (cells []cell) {
 	s := newSite(t, p, false)
 	s.declare(p.tables, "")
 	s.apply(catalog.Request{Files: []catalog.File{thresholdRules(p, peaks)}})
+	for len(s.steps) > 0 {
+		// A real log has an entry every second, and a rule waits for some after a backlog.
+		now := s.steps[0].time
+		if s.runUntil(now + 1); len(s.steps) > 0 && s.steps[0].time > now+minute {
+			s.idle(now + minute)
+		}
+	}
 	s.finish(false)
 	s.stop()
+
 	for _, x := range p.tables {
 		c := cell{project: p, table: x, operation: "rule"}
 		if fired, due := s.database.notified[x.name], peaks[x.name].written; fired == 0 || fired > due+minute {
