@@ -97,6 +97,38 @@ func TestARuleThatCannotTellSlidingWindowsApartGetsAWarning(t *testing.T) {
 	}
 }
 
+// Complete mode emits the finished trips again with every reading, and both buses begin their first trip together.
+func TestARuleOnOpenSessionsFiresWithTheReadingThatChangesOne(t *testing.T) {
+	for _, time := range []string{"session_window.start", "session_window.end", "max(time)"} {
+		t.Run(time, func(t *testing.T) {
+			e := newEngine(t, engine.DefaultOptions(), "CREATE STREAMING TABLE trips OPTIONS (mode 'complete') AS "+
+				"SELECT "+time+" AS time, bus, count(*) AS n FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND "+
+				"GROUP BY session_window(time, '90 seconds'), bus")
+			rule := alert.Rule{Group: "g", Name: "Long", From: "trips", Expr: "n >= 5", By: []string{"bus"}}
+			if err := e.SetRules([]alert.Rule{rule}); err != nil {
+				t.Fatal(err)
+			}
+
+			var got []string
+			for minute := range int64(12) {
+				at := (1_700_000_000 + 60*minute) * second
+				rows := []busRow{{t: at, bus: "steady"}}
+				if minute != 6 {
+					rows = append(rows, busRow{t: at, bus: "pausing"})
+				}
+				for _, a := range apply(t, e, busInput(uint64(minute+1), at, rows...)).Alerts {
+					got = append(got, fmt.Sprint(minute, " ", a.Labels[0].Value, " ", a.To, " ", a.Historical))
+				}
+			}
+
+			want := "4 steady firing false; 4 pausing firing false; 7 pausing resolved false; 11 pausing firing false"
+			if got := strings.Join(got, "; "); got != want {
+				t.Errorf("got  %s\nwant %s", got, want)
+			}
+		})
+	}
+}
+
 func TestAlertOverStreamingTable(t *testing.T) {
 	e := newEngine(t, engine.DefaultOptions(), `CREATE STREAMING TABLE total OPTIONS (mode 'update') AS SELECT max(t) AS time, sum(p) AS p FROM (SELECT bus, max(passengers) AS p, max(time) AS t FROM STREAM bus GROUP BY bus)`)
 	rule := alert.Rule{Group: "g", Name: "Crowded", From: "total", Expr: "p > 100"}

@@ -23,7 +23,7 @@ const (
 	classOvertaken               // the row is recent, but a newer row of its key has already decided the state
 	classDisordered              // the row has no effect, because a newer row of its key has been evaluated
 	classRepeated                // the row repeats a timestamp and its values
-	classIgnored                 // the row is of a sliding window that is not full yet
+	classIgnored                 // the row does not count; see WindowDate.Ignored
 )
 
 // arrival is the classification of one row. Later steps switch on it instead of calling the Observation's callbacks
@@ -159,7 +159,7 @@ func (c *classifier) date(key *key, x *reading, in *arrival) (judged bool) {
 	in.changed = d.At
 	in.open = d.Open
 	in.closed = d.End == 0
-	return !d.Partial
+	return !d.Ignored
 }
 
 // revises reports whether a row that is not newer than the last one is a revision of a closed window. The earlier

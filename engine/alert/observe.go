@@ -85,7 +85,7 @@ type WindowDate struct {
 	// for a window that appears only when it has closed.
 	End     int64
 	Open    bool // current readings can still change the window
-	Partial bool // it is a sliding window that is not full yet, and does not count
+	Ignored bool // it is a sliding window that is not full yet, or a session that has not changed
 }
 
 // Disordered returns the number of recent readings that arrived out of order: Stats().Disordered plus

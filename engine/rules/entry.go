@@ -219,6 +219,10 @@ func (r *Runner) observe(rule int, from Relation, in *input) error {
 	case rows.Len == 0:
 	case r.followsRows():
 		r.describeRows(rule, from.Declared(), in, rows, origins, &how)
+		if sessions := findOpenSessions(from, in, origins); sessions != nil {
+			how.Date = sessions.dates(r.set.Oldest)
+			sessions.dropReplaced(deleted, rows, r.set.By(rule))
+		}
 	case r.host.Features().Has(feature.NewestRow):
 		how.Open = r.openPeriods(rule, rows)
 	}

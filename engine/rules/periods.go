@@ -123,7 +123,7 @@ func (r *Runner) windowDates(rule int, rows *column.Batch) func(i int, stamp int
 
 		// Of the sliding windows that a reading changes, only the oldest is full.
 		partial := w.overlap > 0 && w.oldest(at) != stamp
-		return alert.WindowDate{At: at, End: end, Open: end > r.set.Oldest, Partial: partial}
+		return alert.WindowDate{At: at, End: end, Open: end > r.set.Oldest, Ignored: partial}
 	}
 }
 

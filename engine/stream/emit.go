@@ -144,8 +144,9 @@ func asError(err error) *expr.Error {
 	return &expr.Error{Phase: expr.Runtime, Message: err.Error()}
 }
 
-// finish completes a row. Its ID is a hash of the query, the window from start to end, and the first nkeys columns.
-func (e *emitter) finish(nkeys int, start, end int64, rev uint32, del bool) {
+// finish completes a row and returns its ID: a hash of the query, the window from start to end, and the first nkeys
+// columns.
+func (e *emitter) finish(nkeys int, start, end int64, rev uint32, del bool) RowID {
 	r := e.out.Len
 	buf := append(e.buf[:0], e.p.seed[:]...)
 	buf = binary.LittleEndian.AppendUint64(buf, uint64(start))
@@ -162,9 +163,11 @@ func (e *emitter) finish(nkeys int, start, end int64, rev uint32, del bool) {
 	}
 	e.buf = buf
 
-	e.ids = append(e.ids, hashID(buf))
+	id := hashID(buf)
+	e.ids = append(e.ids, id)
 	e.time.AppendI64(start)
 	e.end(rev, del)
+	return id
 }
 
 // end counts the row that was built, and flushes a full chunk.

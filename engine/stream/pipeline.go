@@ -89,6 +89,7 @@ type Pipeline struct {
 	awaitsReadings bool  // it aggregates rows that wait for later readings; see plan.WaitsForLater
 	now, maxAge    int64 // Entry.Clock and Entry.MaxAge of the current entry
 	timely         timelyTimes
+	openSessions   map[RowID]OpenSession
 
 	weight  int64 // see weightOf
 	work    Work
@@ -365,6 +366,7 @@ func (p *Pipeline) resetForEntry(en *Entry) {
 	}
 
 	p.timely.reset()
+	clear(p.openSessions)
 	for _, sc := range p.scans {
 		sc.timely = nil // as in a restored pipeline
 	}

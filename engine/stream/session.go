@@ -52,6 +52,9 @@ type sessionOp struct {
 	spans      []window.Span // the session of each row by itself
 	rowSlots   []int32       // the slot of each accepted row
 
+	// newestAdded has, by slot, the latest time among the rows that were added since emitAll; see opensessions.go.
+	newestAdded map[int32]int64
+
 	// fail is the error of a merge. The next row that is emitted fails with it.
 	fail error
 	// sums is scratch space for checking whether a row fits into several merged sessions.
@@ -207,6 +210,7 @@ func (o *sessionOp) spansOf(c *chunk, t, gap *column.Column, sel []int32) []int3
 func (o *sessionOp) place(g int32, x window.Span) int32 {
 	o.views.before(g)
 	list := o.sessions[g]
+	rowTime := x.Start
 	x, lo, hi := window.Touching(list, func(s session) window.Span { return s.Span }, x)
 
 	var emitted emission
@@ -223,6 +227,10 @@ func (o *sessionOp) place(g int32, x window.Span) int32 {
 		for _, s := range list[lo+1 : hi] {
 			o.merge(slot, s.slot)
 		}
+	}
+
+	if o.p.mode == plan.Complete {
+		o.noteAdded(slot, list[lo:hi], rowTime)
 	}
 
 	o.sessions[g] = slices.Replace(list, lo, hi, session{x, slot, emitted})

@@ -103,8 +103,9 @@ func (o *sessionOp) emitAll() {
 		if o.m != nil {
 			o.out.setCompleteness(o.completeness(x.session))
 		}
-		o.emitRow(x, asRow)
+		o.noteEmitted(o.emitRow(x, asRow), x.session)
 	}
+	clear(o.newestAdded)
 }
 
 // passedSessions returns the sessions that the watermarks of their devices have passed.
@@ -209,8 +210,8 @@ func (o *sessionOp) emitIncomplete() {
 	}
 }
 
-// emitRow builds the next revision of a session's row.
-func (o *sessionOp) emitRow(x groupSession, deleted bool) {
+// emitRow builds the next revision of a session's row, and returns its ID.
+func (o *sessionOp) emitRow(x groupSession, deleted bool) RowID {
 	e := &o.out
 	e.out.Cols[o.node.Window].Append(column.Datum{L: []column.Datum{column.I64(x.Start), column.I64(x.End)}})
 	e.keyCells(o.keys.table, x.g, o.otherKeyPos)
@@ -227,7 +228,7 @@ func (o *sessionOp) emitRow(x groupSession, deleted bool) {
 	}
 
 	e.values(o.accs, x.slot, len(o.node.Keys))
-	e.finish(len(o.node.Keys), x.Start, x.End, x.revision+1, deleted)
+	return e.finish(len(o.node.Keys), x.Start, x.End, x.revision+1, deleted)
 }
 
 // forget removes sessions, and the keys that have none left.
