@@ -66,7 +66,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 		}
 	}
 
-	if err := e.runRules(meter); err != nil {
+	if err := e.runRules(meter, in.Repaired); err != nil {
 		return nil, err
 	}
 	e.finishPurge()

@@ -97,6 +97,8 @@ type Input struct {
 	Certified []Certified
 	// Frontiers are applied in order, so a later one replaces an earlier one of the same agent and stream.
 	Frontiers []Frontier
+	// Repaired has the rows that an automatic repair has changed. Only rules read them.
+	Repaired []Changes
 	// End says that a bounded input is over, which closes every window.
 	End bool
 

@@ -78,7 +78,7 @@ func (e *Engine) appendHeldUp(agents []string, sent []StreamBatch) []string {
 }
 
 // runRules evaluates the rules after the tables.
-func (e *Engine) runRules(meter Meter) (err error) {
+func (e *Engine) runRules(meter Meter, repaired []Changes) (err error) {
 	in := e.alerts.Entry()
 	in.Changes = in.Changes[:0]
 	for i := range e.out.Changes {
@@ -86,6 +86,20 @@ func (e *Engine) runRules(meter Meter) (err error) {
 		rows := stream.Batch{Rows: c.Rows, IDs: c.IDs, Revisions: c.Revisions, Deleted: c.Deleted, LeftOut: c.leftOut}
 		in.Changes = append(in.Changes, rules.Changes{Batch: rows, Table: c.Table, Unchanged: c.Unchanged, Runs: c.runs})
 	}
+
+	in.Repaired = nil
+	for _, c := range repaired {
+		// A later item of the entry may have dropped or edited the table.
+		r := e.cat.find(c.Table)
+		if r == nil || !r.Schema.SameFields(c.Rows.Schema) {
+			continue
+		}
+
+		c = c.Filter(func(i int) bool { return !c.IsDeleted(i) })
+		rows := &column.Batch{Schema: r.Schema, Cols: c.Rows.Cols, Len: c.Rows.Len}
+		in.Repaired = append(in.Repaired, rules.Changes{Batch: stream.Batch{Rows: rows, IDs: c.IDs}, Table: r.Name})
+	}
+
 	e.out.Alerts, err = e.alerts.Run(meter.Ran)
 	return err
 }

@@ -451,6 +451,7 @@ func (m *Machine) finish(run bool) any {
 	// Certify only when the engine runs, because it must see every certificate. Otherwise they wait for the next entry.
 	if run {
 		m.input.Certified, m.input.Frontiers = s.tracker.Certify(s.now())
+		m.input.Repaired = s.jobs.Repaired()
 		var err error
 		if out, err = m.opts.Run(s.engine, &m.input); err != nil {
 			panic(fmt.Sprintf("engine: %v", err))

@@ -193,7 +193,7 @@ func (m *Machine) importFrame(x *Imports, frame []byte, archived bool) error {
 	declared := s.engine.Schema(x.Stream)
 	t := rows.Schema.Time
 	sameStream := declared != nil && declared.Name == rows.Schema.Name && declared.Time == t
-	if !sameStream || !job.SameFields(declared, rows.Schema) {
+	if !sameStream || !declared.SameFields(rows.Schema) {
 		return errcode.Errorf(errcode.Conflict, "the readings do not have the columns of %s: repeat the import", x.Stream)
 	}
 	if t < 0 || rows.Len == 0 || rows.Cols[t].HasNulls() {

@@ -34,7 +34,7 @@ func (s *state) nextBackfill() []engine.Changes {
 		return s.unreadable(err)
 	}
 	c := all.Filter(func(i int) bool { return s.engine.Revision(all.Table, all.IDs[i]) <= all.Revisions[i] })
-	if now := s.engine.Schema(c.Table); now == nil || !job.SameFields(now, c.Rows.Schema) || c.Rows.Len == 0 {
+	if now := s.engine.Schema(c.Table); now == nil || !now.SameFields(c.Rows.Schema) || c.Rows.Len == 0 {
 		return nil // the table was dropped, or changed again
 	}
 	return []engine.Changes{c}

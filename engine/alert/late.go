@@ -45,7 +45,10 @@ func (o *observer) takeLate(a instance, x *reading, in arrival) {
 
 	if !o.fitsJournal(a, x, &in) {
 		e.muted = e.muted || x.at < o.oldestWatch(r, &in) || (a.cutoff.isSet() && x.at < a.cutoff.at)
-		if !o.Windows || in.delayedBy != "" {
+		if o.Repaired {
+			a.rewindStrays(e.at)
+		}
+		if !o.Windows || in.delayedBy != "" || o.Repaired {
 			a.takeStray(&e, o.due()+uploadPause)
 		}
 		return
@@ -112,7 +115,7 @@ func (o *observer) fitsJournal(a instance, x *reading, in *arrival) bool {
 	}
 
 	// The journal reaches back to the key's first reading. What precedes that counts only if something explains its age.
-	explained := in.delayedBy != "" || in.class != classBacklog || o.Held
+	explained := in.delayedBy != "" || in.class != classBacklog || o.Held || o.Repaired
 	return explained || in.decides >= a.decided || a.journal.waits()
 }
 

@@ -15,6 +15,8 @@ type Observation struct {
 	MaxAge int64
 	// Replayed says that the rows are a backlog, so all of them are historical.
 	Replayed bool
+	// Repaired says that they come from a repair. It may go back to any time, and that explains their age.
+	Repaired bool
 	// NoDataAfter is how long after the last reading of its key an alert counts as having no data. 0 means never.
 	NoDataAfter int64
 	// Windows says that the rows are window results. They are always old, and revisions repeat their timestamps.

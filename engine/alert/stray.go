@@ -47,6 +47,16 @@ func (a instance) takeStray(e *input, due int64) {
 	}
 }
 
+// rewindStrays begins a new series of stray readings, if the last one is not before the time at.
+func (a instance) rewindStrays(at int64) {
+	if s := a.lateness().strays; s == nil || s.state.Last() < at {
+		return
+	}
+
+	a.endStrays(never)
+	a.late.strays = &strays{state: checkpoint{machine: newMachine()}}
+}
+
 // endStrays ends the episode of stray readings when they have stopped coming.
 func (a instance) endStrays(now int64) {
 	if s := a.lateness().strays; !s.waits() || s.due > now {

@@ -444,6 +444,12 @@ func (s *Schema) Ordinal(name string) int {
 	return -1
 }
 
+// SameFields reports whether two schemas have the same names and types.
+func (s *Schema) SameFields(other *Schema) bool {
+	same := func(x, y Field) bool { return x.Name == y.Name && x.Type.Equal(y.Type) }
+	return slices.EqualFunc(s.Fields, other.Fields, same)
+}
+
 // Batch is a set of rows of one schema, stored by column. Every column has Len rows.
 // A nil entry in Cols is a column that was not asked for (projection pushed into the source).
 type Batch struct {

@@ -8,6 +8,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
 )
@@ -105,6 +106,10 @@ func (r *Runner) feed(rule int, name string) error {
 
 // feedTable runs a rule over the changes of a streaming table.
 func (r *Runner) feedTable(rule int, table Relation) error {
+	if err := r.feedRepaired(rule, table); err != nil {
+		return err
+	}
+
 	r.awaitBacklogs(rule, table)
 	complete, err := r.feedVersions(rule, table)
 	if err != nil {
@@ -145,6 +150,25 @@ func (r *Runner) feedTable(rule int, table Relation) error {
 	return nil
 }
 
+// feedRepaired runs a rule over the rows that a repair has changed, as over a backlog. That applies only to rows that
+// record a time that has passed. Those of a current state are corrected by the next reading.
+func (r *Runner) feedRepaired(rule int, table Relation) error {
+	declared := table.Declared()
+	if !r.followsRows() || (!r.sources(rule).windowed && declared.Changelog != plan.AppendOnly) {
+		return nil
+	}
+
+	for _, c := range r.entry.Repaired {
+		if c.Table != declared.Name || c.Rows.Len == 0 {
+			continue
+		}
+		if err := r.observe(rule, table, &input{Batch: c.Batch, backlog: true, repaired: true}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // changedRows selects the rows that neither repeat an earlier emission nor are held back. nil means all rows.
 func (c *Changes) changedRows() []int32 {
 	if c.Unchanged == nil && c.held == nil {
@@ -166,6 +190,7 @@ func (c *Changes) changedRows() []int32 {
 type input struct {
 	stream.Batch
 	backlog  bool
+	repaired bool                 // see Entry.Repaired
 	waited   bool                 // see Changes
 	agent    func(row int) string // returns the sender of a row; nil if the senders are not known
 	hidden   []bool               // see latest.View.Rows
@@ -263,6 +288,7 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 	clock := r.host.Clock()
 	features := r.host.Features()
 	how := alert.Observation{Tick: clock.Now, MaxAge: clock.MaxAge, Replayed: in.backlog, NoDataAfter: s.noDataAfter}
+	how.Repaired = in.repaired
 	how.Windows = s.windowed
 	// The SQL on the agents holds rows back, so they arrive older and further apart.
 	how.MaxAge += r.entry.hold

@@ -69,6 +69,7 @@ type Entry struct {
 	NewSecond bool   // whether a new second of tick time begins with this entry
 	Batches   []Batch
 	Changes   []Changes // filled in after Runner.Prepare, when the tables have run
+	Repaired  []Changes // the rows that an automatic repair has added or changed
 
 	// HeldUp lists, sorted, the agents with a live batch that took longer than MaxTransit to arrive. An agent resends
 	// such a batch after an outage, with the frontier that it had before, so its frontier does not show the outage.

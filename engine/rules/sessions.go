@@ -13,7 +13,7 @@ type openSessions []stream.OpenSession
 // findOpenSessions returns nil if the rows are not those of open sessions.
 func findOpenSessions(from Relation, in *input, origins []int32) (list openSessions) {
 	table := from.Pipeline()
-	if table == nil || in.IDs == nil {
+	if table == nil || in.IDs == nil || in.repaired {
 		return nil
 	}
 

@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/core/fsm/job"
 	"signalbox/core/history"
 	"signalbox/edge/wire"
 	"signalbox/engine"
@@ -88,7 +87,7 @@ func newBuilder(r Request) (b *builder, err error) {
 		return nil, errcode.Errorf(errcode.Invalid, "import: frame: %w", err)
 	}
 
-	if !job.SameFields(r.Stream.Schema, b.pairs.Schema) {
+	if !r.Stream.Schema.SameFields(b.pairs.Schema) {
 		return nil, errcode.Errorf(errcode.Conflict, "the readings do not have the columns of %s: repeat the import",
 			r.Stream.Name)
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"signalbox/engine"
-	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 )
@@ -108,12 +107,6 @@ func (p *Pieces) All() [][]byte {
 	return p.Full
 }
 
-// SameFields reports whether two schemas have the same names and types.
-func SameFields(a, b *column.Schema) bool {
-	same := func(x, y column.Field) bool { return x.Name == y.Name && x.Type.Equal(y.Type) }
-	return slices.EqualFunc(a.Fields, b.Fields, same)
-}
-
 // Held returns the rows of a table that were in memory when the pass was committed.
 func (j *Job) Held(table string) (rows engine.Changes, err error) {
 	for _, piece := range j.held {
@@ -152,7 +145,7 @@ func (s *Set) emit(e Entry, j *Job, piece []byte) error {
 	}
 	if schema := e.Engine.Schema(c.Table); table == nil || schema == nil {
 		return nil // the table was dropped in the meantime
-	} else if !SameFields(schema, c.Rows.Schema) && j.Phase != Flushing {
+	} else if !schema.SameFields(c.Rows.Schema) && j.Phase != Flushing {
 		return ddl.ErrOutdated
 	}
 
@@ -180,6 +173,10 @@ func (s *Set) emit(e Entry, j *Job, piece []byte) error {
 	}
 	if j.RowsOnly {
 		e.Engine.Rewrite(c)
+	}
+
+	if j.Request.Cause == Repair && j.ChangedOnly {
+		s.repaired = append(s.repaired, c)
 	}
 
 	j.Changed = true

@@ -27,6 +27,8 @@ type Set struct {
 	marked *Tail
 	// out holds the rows that jobs add to the output of the current entry, until Output returns them.
 	out []engine.Changes
+	// repaired holds those of them that a repair has found to be new or changed.
+	repaired []engine.Changes
 }
 
 // Entry is the log entry that is being applied.
@@ -264,5 +266,9 @@ func (s *Set) Output(live []engine.Changes) []engine.Changes {
 	}
 	out := s.out
 	s.out = nil
+	s.repaired = nil
 	return out
 }
+
+// Repaired returns the rows that repairs have changed in the current entry. It must be called before Output.
+func (s *Set) Repaired() []engine.Changes { return s.repaired }
