@@ -174,6 +174,9 @@ func (m *Mux) Close() error {
 	m.once.Do(func() {
 		close(m.done)
 		err = m.listener.Close()
+		for _, q := range []*queue{m.http, m.peer, m.postgres, m.raft} {
+			_ = q.Close()
+		}
 	})
 	return err
 }
@@ -504,13 +507,31 @@ func (m *Mux) newQueue() *queue {
 	return &queue{mux: m, conns: make(chan net.Conn, acceptBacklog), done: make(chan struct{})}
 }
 
+// push queues a connection for Accept, or closes it if the queue is closed.
 func (q *queue) push(c net.Conn) {
 	select {
 	case q.conns <- c:
 	case <-q.done:
 		q.mux.drop(c)
-	case <-q.mux.done:
-		_ = c.Close()
+	}
+
+	// Close may have emptied the backlog before c got there.
+	select {
+	case <-q.done:
+		q.dropBacklog()
+	default:
+	}
+}
+
+// dropBacklog closes the connections that nobody has accepted. Their clients would otherwise wait for an answer forever.
+func (q *queue) dropBacklog() {
+	for {
+		select {
+		case c := <-q.conns:
+			q.mux.drop(c)
+		default:
+			return
+		}
 	}
 }
 
@@ -519,13 +540,13 @@ func (q *queue) Accept() (net.Conn, error) {
 	case c := <-q.conns:
 		return c, nil
 	case <-q.done:
-	case <-q.mux.done:
+		return nil, net.ErrClosed
 	}
-	return nil, net.ErrClosed
 }
 
 func (q *queue) Close() error {
 	q.once.Do(func() { close(q.done) })
+	q.dropBacklog()
 	return nil
 }
 

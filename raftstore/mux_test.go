@@ -140,3 +140,41 @@ func TestWithoutTLSOnlyThisMachineMayActAsANode(t *testing.T) {
 		}
 	}
 }
+
+// A node that restarts in place closes its port while the process lives on, so the kernel does not end the connections.
+func TestClosingEndsTheConnectionsThatNobodyHasAccepted(t *testing.T) {
+	for name, closer := range map[string]func(*Mux) io.Closer{
+		"the port":     func(m *Mux) io.Closer { return m },
+		"one listener": func(m *Mux) io.Closer { return m.HTTP() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			m := NewMux(l, MuxOptions{})
+			defer m.Close()
+
+			var clients []net.Conn
+			route := func() {
+				client, server := net.Pipe()
+				clients = append(clients, client)
+				m.handOver(m.http, server)
+			}
+			route()
+			if err := closer(m).Close(); err != nil {
+				t.Fatal(err)
+			}
+			for range acceptBacklog { // these were still in their handshake
+				route()
+			}
+
+			for i, c := range clients {
+				_ = c.SetReadDeadline(time.Now()) // a closed pipe reports its end first
+				if _, err := c.Read(make([]byte, 1)); err != io.EOF {
+					t.Fatalf("connection %d is still open: %v", i, err)
+				}
+			}
+		})
+	}
+}
