@@ -428,12 +428,21 @@ func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup, fau
 	defer done()
 	_ = p.servers[0].Shutdown(ctx)
 	_ = p.closePorts()
+	p.closeFiles()
+}
 
-	_ = p.machine.Outbox().Close()
+// closeFiles closes the outbox, the history and the crash notes, as far as they are open. The last also ends the
+// watchdog, which keeps all parts in memory.
+func (p *parts) closeFiles() {
+	if p.machine != nil {
+		_ = p.machine.Outbox().Close()
+	}
 	if p.history != nil {
 		_ = p.history.Close()
 	}
-	_ = p.crashes.Close()
+	if p.crashes != nil {
+		_ = p.crashes.Close()
+	}
 }
 
 // endRun ends this run of the node. If it is called more than once, the first reason wins.
@@ -519,9 +528,7 @@ func (n *Node) open() (_ *parts, err error) {
 		close(p.publicGate.failed)
 		close(p.agentGate.failed)
 		_ = p.closePorts()
-		if p.history != nil {
-			_ = p.history.Close()
-		}
+		p.closeFiles()
 	}()
 
 	if err := n.loadSinks(); err != nil {

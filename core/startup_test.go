@@ -9,9 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"signalbox/cmd/config"
 	"signalbox/core/cluster/members"
 	"signalbox/core/deliver/sinkset"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/raftstore"
 	"signalbox/sinks/sqlite"
 )
 
@@ -23,6 +27,33 @@ func TestRequestsWaitForANodeThatLoads(t *testing.T) {
 		if answer.Code != http.StatusFound {
 			t.Errorf("the request did not reach the API: %d %s", answer.Code, answer.Body)
 		}
+	})
+}
+
+// unreadableLog is a log with which Raft cannot start.
+type unreadableLog struct{ raft.LogStore }
+
+func (unreadableLog) LastIndex() (uint64, error) { return 0, raftstore.ErrCorrupt }
+
+// The process lives on to repair the log. The bubble fails the test if a goroutine of the failed start remains.
+func TestAFailedStartLeavesNothingRunning(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		cfg := config.Defaults[Config]()
+		cfg.NodeID, cfg.DataDir = "n0", t.TempDir()
+		n, err := New(cfg, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.WithoutSockets()
+		n.WithStores(func(s raftstore.Stores) raftstore.Stores {
+			s.Log = unreadableLog{s.Log}
+			return s
+		})
+
+		if _, err := n.open(); !errors.Is(err, raftstore.ErrDamaged) {
+			t.Fatalf("the start has ended with %v, want damage", err)
+		}
+		time.Sleep(time.Minute)
 	})
 }
 
