@@ -87,16 +87,40 @@ func (c *cluster) startAll() {
 	}
 }
 
+// allReady waits until all nodes are ready. If it gives up, it says what each of the others has answered last.
 func (c *cluster) allReady() {
 	c.t.Helper()
+	var problems []string
+	defer func() {
+		for _, problem := range problems {
+			c.t.Log(problem)
+		}
+	}()
+
 	c.poll("all nodes to be ready", func() bool {
+		problems = nil
 		for _, m := range c.members {
-			if s, err := c.status(m); err != nil || !s.Ready {
-				return false
+			if err := m.readiness(); err != nil {
+				problems = append(problems, fmt.Sprintf("%s is not ready: %v", m.cfg.NodeID, err))
 			}
 		}
-		return true
+		return len(problems) == 0
 	})
+}
+
+// readiness returns nil if the node passes its readiness probe, and otherwise the reason.
+func (m *member) readiness() error {
+	res, err := m.asAdmin().Get("http://" + m.cfg.Listen + "/readyz")
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+
+	text, err := io.ReadAll(res.Body)
+	if res.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", res.Status, bytes.TrimSpace(text))
+	}
+	return err
 }
 
 // tables checks that every node has n tables.
