@@ -29,14 +29,15 @@ type Conn struct {
 	// It is 0, which disables the probe, unless timeout is longer than the write timeout.
 	probeAfter time.Duration
 
-	once sync.Once
-	lost chan struct{} // closed when the connection is gone
-	why  error         // set before lost is closed
+	once  sync.Once
+	ended func()        // called before lost is closed
+	lost  chan struct{} // closed when the connection is gone
+	why   error         // set before lost is closed
 }
 
-// dial connects to the broker. ended is called once if the established connection is lost.
+// dial connects to the broker. ended is called once when the established connection is lost or closed.
 func dial(ctx context.Context, o *Options, ended func()) (*Conn, error) {
-	c := &Conn{timeout: cmp.Or(o.AckTimeout, o.WriteTimeout), lost: make(chan struct{})}
+	c := &Conn{timeout: cmp.Or(o.AckTimeout, o.WriteTimeout), ended: ended, lost: make(chan struct{})}
 	if o.AckTimeout > o.WriteTimeout {
 		c.probeAfter = o.WriteTimeout
 	}
@@ -44,10 +45,7 @@ func dial(ctx context.Context, o *Options, ended func()) (*Conn, error) {
 	p := o.Paho()
 	// Without a default handler, messages that arrive after an unsubscribe would not be acknowledged.
 	p.SetDefaultPublishHandler(func(paho.Client, paho.Message) {})
-	p.SetConnectionLostHandler(func(_ paho.Client, err error) {
-		ended()
-		c.end(err)
-	})
+	p.SetConnectionLostHandler(func(_ paho.Client, err error) { c.end(err) })
 	c.Client = paho.NewClient(p)
 
 	token := c.Connect()
@@ -64,10 +62,12 @@ func dial(ctx context.Context, o *Options, ended func()) (*Conn, error) {
 	}
 }
 
-// end marks the connection as lost. Only the first cause is kept.
+// end marks the connection as lost. Only the first call counts, because the library may report a loss long after
+// close has returned.
 func (c *Conn) end(why error) {
 	c.once.Do(func() {
 		c.why = why
+		c.ended()
 		close(c.lost)
 	})
 }

@@ -305,9 +305,9 @@ func TestALongTopicBlocksNoOtherUnderAConnectionLimit(t *testing.T) {
 		t.Fatalf("alone: %v", err)
 	}
 
-	// The strikes are kept, so that a retry costs one disconnection.
+	// The strikes are kept, so that a retry costs one disconnection, besides the Close after its failure.
 	losses := p.Losses()
-	if err := p.Publish(t.Context(), list[:2], Pace{}); !errors.Is(err, ErrEachTime) || p.Losses()-losses > 3 {
+	if err := p.Publish(t.Context(), list[:2], Pace{}); !errors.Is(err, ErrEachTime) || p.Losses()-losses > 2 {
 		t.Fatalf("again: %d losses, error %v", p.Losses()-losses, err)
 	}
 

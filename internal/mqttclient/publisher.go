@@ -107,8 +107,7 @@ func NewPublisher(options func() (*Options, error), least, most int) *Publisher 
 		echo: newEcho()}
 }
 
-// Losses returns a counter that rises when a connection ends, after which the broker may have lost its retained
-// messages.
+// Losses counts the connections that have ended. After each, the broker may have lost its retained messages.
 func (p *Publisher) Losses() uint64 { return p.losses.Load() }
 
 // Connect returns the connection, and makes one if necessary.
@@ -146,7 +145,6 @@ func (p *Publisher) Close() {
 		p.conn.close()
 		p.conn = nil
 		p.window.size = p.window.least
-		p.losses.Add(1)
 	}
 }
 

@@ -269,6 +269,28 @@ func TestABrokerThatDisconnectsOnASubscriptionGetsItsMessages(t *testing.T) {
 	}
 }
 
+func TestALostConnectionCountsOnce(t *testing.T) {
+	suite.Part(t, "mqtt")
+	p := publisherTo(t, cutting(t, devservices.Mosquitto(t).Addr, func(p packets.ControlPacket) bool {
+		_, isRoundTrip := p.(*packets.UnsubscribePacket)
+		return isRoundTrip
+	}))
+	c, err := p.Connect(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if c.roundTrip(t.Context()) == nil {
+		t.Fatal("the connection was not cut")
+	}
+	<-c.lost
+	noticed := p.Losses()
+	p.Close()
+	if noticed != 1 || p.Losses() != 1 {
+		t.Errorf("%d losses before Close and %d after it, want 1", noticed, p.Losses())
+	}
+}
+
 func TestSkipRetainedLeavesRetainedMessagesAlone(t *testing.T) {
 	suite.Part(t, "mqtt")
 	p := publisherTo(t, devservices.Mosquitto(t).URL)
