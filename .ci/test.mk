@@ -17,6 +17,8 @@ SHARED := ./raftstore/... ./core/... ./edge/... ./sinks/... ./internal/mqttclien
 STEPS  := ./core/fsm ./core/catalog ./simulator/backfilltest
 SINGLE := ./core/recompute/matrix ./cmd/signalbox/discover/... ./edge/decode/... ./edge/session ./edge/wire ./edge/recording \
 	./edge/reduce/reducesql
+# LIGHT has long tests of sequential logic. They run without the detector, which gets the unit tests and those with MQTT.
+LIGHT  := ./core/history ./core/notify ./core/pgwire
 # The detector does not instrument these: they share nothing, and take up to five times as long under it.
 # None of them may use sync.Map, as modernc.org/sqlite does: the linker would keep that copy of its generic code for the
 # whole program, and the detector would report races in encoding/json. TestTheRaceDetectorSeesSyncMap checks that.
@@ -34,7 +36,7 @@ marked  = $(if $(call has,unit),%,$(patsubst %/,signalbox/%,$(dir $(shell $(FIND
 list    = $(if $(strip $(1)),$(shell $(GO) list $(1)))
 but     = $(filter-out $(call list,$(2)),$(call list,$(1)))
 chosen  = $(filter $(marked),$(call but,$(1),$(2)))
-RACED   = $(if $(call has,race),$(call but,$(SHARED),$(STEPS) $(SINGLE)))
+RACED   = $(if $(call has,race),$(call but,$(SHARED),$(STEPS) $(SINGLE) $(LIGHT)))
 
 # testreport runs a command of a stage, and records its cost and its tests for the summary. Vet is part of lint.
 RESULTS := $(abspath $(BIN))/test-results
@@ -43,8 +45,8 @@ FRESH   := -count=1 -p $(JOBS) -parallel $(JOBS) -artifacts -outputdir $(RESULTS
 DETECT  := GOGC=300 CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc GOFLAGS='-trimpath $(NO_DWARF)' \
 	GORACE='atexit_sleep_ms=100 suppressions="$(CURDIR)/.ci/races.txt"'
 RACE    := -race $(ALONE:%=-gcflags='%/...=-race=false -dwarf=false')
-# $(call tests,ENVIRONMENT,PACKAGES,FLAGS)
-tests = $(if $(strip $(2)),$(1) SIGNALBOX_PARTS='$(PARTS)' SIGNALBOX_BIN='$(abspath $(BIN))' \
+# $(call tests,ENVIRONMENT,PACKAGES,FLAGS[,PARTS])
+tests = $(if $(strip $(2)),$(1) SIGNALBOX_PARTS='$(or $(4),$(PARTS))' SIGNALBOX_BIN='$(abspath $(BIN))' \
 	$(REPORT) $(GO) test -json -vet=off -timeout 40m -toolexec 'env GOGC=400' $(2) $(3))
 # $(call stages,JOBS,TARGETS) runs all of them, even if one fails.
 stages = $(if $(strip $(2)),$(MAKE) --no-print-directory -k -j$(1) -o build PARTS='$(PARTS)' $(2),true)
@@ -77,6 +79,7 @@ servers: build
 
 race:
 	@$(call tests,$(DETECT),$(RACED),$(FRESH) $(RACE))
+	@$(call tests,$(DETECT),$(LIGHT),$(FRESH) $(RACE),unit $(call has,mqtt))
 	@$(call tests,$(DETECT),$(STEPS),$(FRESH) $(RACE) -short -run Beside)
 
 e2e: build

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
+	"signalbox/deploy/dev/suite"
 	"signalbox/engine"
 	"signalbox/engine/column"
 )
@@ -19,7 +21,7 @@ func TestAppendingBlocksEqualsAppendingTheirEntries(t *testing.T) {
 		must(t, err)
 		return append(entries(t, v, Ask{}), fmt.Sprint(b.streams, b.bytes, len(v.at(0).memory.groups)))
 	}
-	for seed := range uint64(20) {
+	for seed := range sample.Count(t, uint64(20)) {
 		l, rng := newLog(seed), rand.New(rand.NewPCG(seed, 1))
 		fast, slow, after := newBuilder(0), newBuilder(0), uint64(0)
 		for range 4 {
@@ -46,6 +48,7 @@ func TestAppendingBlocksEqualsAppendingTheirEntries(t *testing.T) {
 
 // A block of 100,000 devices, each with two readings that have a message ID.
 func TestStringsThatRarelyRepeatHaveCodesThatCompress(t *testing.T) {
+	suite.Slow(t)
 	const devices, rounds = 100_000, 2
 	schema := &column.Schema{Name: "meter", Time: 0, Fields: []column.Field{
 		{Name: "time", Type: column.Of(column.Timestamp)},

@@ -14,6 +14,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"signalbox/deploy/dev/sample"
+	"signalbox/deploy/dev/suite"
 	"signalbox/deploy/dev/testlog"
 	"signalbox/edge/wire"
 	"signalbox/engine"
@@ -147,7 +149,7 @@ func entries(t testing.TB, v *View, a Ask) (out []string) {
 
 // What was given to the engine comes back as it was: from memory, from the disk, after a start, and when the log is applied again.
 func TestHistoryIsWhatTheEngineWasGiven(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range sample.Count(t, uint64(2)) {
 		dir, l := t.TempDir(), newLog(seed)
 		s := open(t, dir)
 		var want []string
@@ -307,6 +309,7 @@ func TestAFileThatEndsEarly(t *testing.T) {
 
 // 2,000 agents that send one reading each take at most 10 bytes a reading.
 func TestSizeOfSingleReadings(t *testing.T) {
+	suite.Slow(t)
 	dir := t.TempDir()
 	s := open(t, dir)
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -496,6 +499,7 @@ func TestForget(t *testing.T) {
 
 // History takes no more room than it may: the oldest readings go. On a full disk it loses readings of its own, and nobody waits.
 func TestRoom(t *testing.T) {
+	suite.Slow(t)
 	free := int64(4 << 20)
 	l := newLog(9)
 	s, err := Open(Options{Dir: t.TempDir(), Room: func() int64 { return free }})

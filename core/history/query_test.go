@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/suite"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -161,6 +162,7 @@ func newFleet(t *testing.T, seed uint64) *fleet {
 }
 
 func TestCompactionAndPushdownChangeNoAnswer(t *testing.T) {
+	suite.Slow(t)
 	for seed := range *seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			f := newFleet(t, seed)

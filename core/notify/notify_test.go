@@ -20,6 +20,7 @@ import (
 	"signalbox/core/fsm/outbox"
 	"signalbox/core/notify"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/suite"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
 )
@@ -344,6 +345,7 @@ func TestFailover(t *testing.T) {
 
 // TestChoice: who gets what, and when.
 func TestChoice(t *testing.T) {
+	suite.Slow(t)
 	bubble.Test(t, func(t *testing.T) { // it begins at midnight UTC, on a Saturday
 		w := newWorld(t, `
 - {name: day, url: 'https://hook/', title: day, quiet: ['22:00-06:00'], time_zone: Europe/Helsinki}
@@ -473,6 +475,7 @@ func (p phone) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // TestStorm: alerts that never stop changing do not mean messages that never stop.
 func TestStorm(t *testing.T) {
+	suite.Slow(t)
 	bubble.Test(t, func(t *testing.T) {
 		w, n := newWorld(t, "[{name: boss, url: 'ntfy://ntfy.sh/x', wait: 0s}]"), 0
 		w.network = phone(func(*http.Request, string) (int, string) { n++; return 200, "{}" })
@@ -490,6 +493,7 @@ func TestStorm(t *testing.T) {
 
 // TestPrograms: a program hears of each of 3,000 alerts that begin and end together, and with wait: 0s of every change in its order.
 func TestPrograms(t *testing.T) {
+	suite.Slow(t)
 	var all []string
 	for i := range 3000 {
 		all = append(all, fmt.Sprint("freezer-", i))
@@ -537,6 +541,7 @@ func TestPrograms(t *testing.T) {
 
 // TestFaults: during an hour of faults each alert is taken once. Only what a service took without an answer comes again.
 func TestFaults(t *testing.T) {
+	suite.Slow(t)
 	seeds := uint64(3)
 	if testing.Short() {
 		seeds = 1

@@ -5,11 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/deploy/dev/suite"
 	"signalbox/internal/zone/zonetest"
 )
 
 // TestQuietHoursOfAllZones: quiet hours are those that clocks show, also on the days on which they are set, until 2100.
 func TestQuietHoursOfAllZones(t *testing.T) {
+	suite.Slow(t)
 	archive, err := os.ReadFile("../../internal/zone/zoneinfo.zip")
 	if err != nil {
 		t.Fatal(err)

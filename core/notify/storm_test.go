@@ -13,6 +13,7 @@ import (
 
 	"signalbox/core/notify"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/suite"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
@@ -173,6 +174,7 @@ func stormPlan(rng *rand.Rand) []map[string]int64 {
 }
 
 func TestEveryIncidentOfAStormOpensAndCloses(t *testing.T) {
+	suite.Slow(t)
 	for seed := range uint64(3) {
 		bubble.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/suite"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
@@ -146,6 +147,7 @@ func (s *shop) step(t *testing.T) {
 
 // TestTruth: after hours of faults, of silences and of leaders that come and go, people think of each freezer what is true.
 func TestTruth(t *testing.T) {
+	suite.Slow(t)
 	seeds := []uint64{7, 1, 2}
 	if testing.Short() {
 		seeds = seeds[:1]

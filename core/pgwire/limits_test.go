@@ -12,6 +12,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/memory"
 	"signalbox/core/pgwire"
+	"signalbox/deploy/dev/suite"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/internal/panics"
@@ -92,6 +93,7 @@ func nested(format string, depth int) string {
 }
 
 func TestPlanningEnds(t *testing.T) {
+	suite.Slow(t)
 	slow := "SELECT " + strings.Repeat(nested("nullif(%s, 1)", 13)+", ", 5000) + "$1 FROM trips" // minutes of planning
 	c := must(t, start(t, true, nil, func(_ *node, o *pgwire.Options) { o.Timeout = time.Millisecond }), "")
 	if _, err := c.Prepare(t.Context(), "slow", slow); err == nil || stateOf(err) != "57014" {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/deploy/dev/suite"
 	"signalbox/engine"
 	"signalbox/engine/column/text"
 )
@@ -97,6 +98,7 @@ func difference(got, want []string) string {
 
 // TestRandom asks the same on this port and as /v1/query does.
 func TestRandom(t *testing.T) {
+	suite.Slow(t)
 	n := start(t, true, nil)
 	c := must(t, n, "")
 	seed := uint64(time.Now().UnixNano())
