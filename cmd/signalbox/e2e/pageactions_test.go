@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -94,8 +93,7 @@ func TestActionsDoWhatTheyName(t *testing.T) {
 
 	t.Run("a role sees only its actions", func(t *testing.T) {
 		for role, want := range map[string]string{"read": "", "operate": "New silence…"} {
-			token := mustRun(t, "signalbox", "token", "create", role+"r", "--role", role, "--core", c.url(0))
-			b.do(t, chromedp.Navigate(c.url(0)+"/login.html#"+regexp.MustCompile(`sbx_\S+`).FindString(token)))
+			b.logIn(t, c.url(0), role+"r", "--role", role)
 			b.contains(t, "#user", role+"r")
 			b.shows(t, "/alerts?q=nothing", "main .heading button", want)
 			b.shows(t, "/alerts/rules", "#rules button", "")

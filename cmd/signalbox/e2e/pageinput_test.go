@@ -11,6 +11,7 @@ import (
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 const desktop, phone = 1366, 390 // pixels
@@ -43,6 +44,19 @@ func (b *browser) until(t *testing.T, condition string) {
 			"location.hash + ' shows ' + document.body.textContent.replace(/\\s+/g, ' ').slice(0, 900)"))
 		return errors.Join(errors.New(shown), err)
 	})
+}
+
+// logIn creates a token with the given arguments, and enters it on the login page of a node.
+func (b *browser) logIn(t *testing.T, origin string, tokenArgs ...string) {
+	t.Helper()
+
+	// The first token closes a node on loopback, so a page that is still open would have its next refresh refused.
+	b.do(t, chromedp.Navigate(origin+"/login.html"))
+	b.until(t, `!document.querySelector('form button').disabled`)
+
+	secret := mustRun(t, "signalbox", append([]string{"token", "create", "--core", origin}, tokenArgs...)...)
+	b.do(t, chromedp.SendKeys("#token", strings.TrimSpace(secret)+kb.Enter))
+	b.until(t, `document.getElementById('user') !== null`)
 }
 
 // settle waits until the page and its charts have loaded.

@@ -61,14 +61,7 @@ func TestPageOfADepot(t *testing.T) {
 	t.Run("filter", func(t *testing.T) { showsOnlyNorth(t, "filter=depot:north") })
 
 	origin := evaluate[string](t, b, "location.origin")
-	secret, _, err := run(t, "signalbox", "token", "create", "ann", "--scope", "depot=north", "--core", origin)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.do(t, chromedp.Navigate(origin+"/login.html"))
-	b.until(t, `!document.querySelector('form button').disabled`)
-	evaluate[bool](t, b, fmt.Sprintf("document.getElementById('token').value = %q; "+
-		"document.querySelector('form button').click(); true", strings.TrimSpace(secret)))
+	b.logIn(t, origin, "ann", "--scope", "depot=north")
 	b.contains(t, "#filters", "Depot north")
 	t.Run("login", func(t *testing.T) { showsOnlyNorth(t, "from=1h") })
 	b.contains(t, ".card:has(signalbox-chart)", "Passengers now, by route")

@@ -216,11 +216,7 @@ func TestDowntimeByTheReasonsThatOperatorsChose(t *testing.T) {
 	b.shows(t, "/", chosen, "<b> ' Jam Choose…")
 
 	t.Log("A viewer sees the reasons, and no buttons.")
-	secret := strings.TrimSpace(mustRun(t, "signalbox", "token", "create", "guest", "--role", "read", "--core", p.url(0)))
-	b.do(t, chromedp.Navigate(p.url(0)+"/login.html"))
-	b.until(t, `!document.querySelector('form button').disabled`)
-	evaluate[bool](t, b, fmt.Sprintf("document.getElementById('token').value = %q; "+
-		"document.querySelector('form button').click(); true", secret))
+	b.logIn(t, p.url(0), "guest", "--role", "read")
 	b.contains(t, chosen, "Jam")
 	b.until(t, `!document.querySelector('main td button, main button.more')`)
 	for _, problem := range b.complaints() {
