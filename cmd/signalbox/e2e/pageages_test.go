@@ -41,8 +41,9 @@ func vanHistory(now time.Time) string {
 		fmt.Fprintf(&lines, "van,van=hourly load=2i,lat=60,lon=24.2 %d\n", last.Add(time.Duration(-i)*time.Hour).UnixNano())
 		fmt.Fprintf(&lines, "van,van=hourly load=2i,lat=60,lon=24.2 %d\n", last.Add(time.Duration(-i)*time.Hour-2*time.Second).UnixNano())
 		fmt.Fprintf(&lines, "van,van=moving load=3i,lat=60,lon=24.3 %d\n", now.Add(time.Duration(-i)*10*time.Minute).UnixNano())
+		fmt.Fprintf(&lines, "van,van=lost load=0i,lat=0,lon=0 %d\n", now.Add(time.Duration(-i)*10*time.Minute).UnixNano())
 	}
-	return lines.String() + "van,van=lost load=0i,lat=0,lon=0\n"
+	return lines.String()
 }
 
 // centreOf returns the middle of an element, in pixels.
@@ -58,7 +59,7 @@ func TestPageShowsWhichDevicesAreSilent(t *testing.T) {
 	suite.Part(t, "browser")
 	t.Parallel()
 	c, send := shopOf(t, trackedVans, vanHistory(time.Now()))
-	c.answers("SELECT count(*) FROM van", "25")
+	c.answers("SELECT count(*) FROM van", "30")
 	b := openBrowser(t, c.url(0))
 	b.do(t, chromedp.EmulateViewport(desktop, 1000))
 

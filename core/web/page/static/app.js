@@ -99,7 +99,7 @@ async function draw(address) {
 
   const same = drawn === page + '/' + rest;
   main.removeAttribute('aria-busy');
-  main.dataset.address = address;
+  main.dataset.address = isAnswered ? address : ''; // for tests, which wait until a page is complete
   if (same && main.firstChild && !once.has(page)) morph(main.firstChild, next); else main.replaceChildren(next);
   if (!same) scrollTo(0, history.state?.y ?? 0);
   if (once.has(page)) main.querySelector('[data-focus]')?.focus({ preventScroll: true });
