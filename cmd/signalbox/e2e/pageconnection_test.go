@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -199,4 +200,30 @@ func TestPageOutlastsARestartBehindNginx(t *testing.T) {
 	send("freezers,freezer=F1 celsius=-5\n")
 	b.isLive(t, "-5")
 	b.until(t, `streams.at(-1)?.readyState === EventSource.OPEN`)
+}
+
+func TestPageRepeatsRequestsThatAreLost(t *testing.T) {
+	suite.Part(t, "browser")
+	t.Parallel()
+	c, _ := shopOf(t, trackedVans, vanHistory(time.Now()))
+	c.answers("SELECT count(*) FROM van", "30")
+	b := openBrowser(t, c.url(0)+"/#/sql")
+	b.contains(t, "#connection", "Paused")
+	evaluate[bool](t, b, `const original = fetch;
+		window.fetch = async (url, options) => {
+			if (!window.doomed || !url.includes(doomed)) return original(url, options);
+			window.doomed = '';
+			await new Promise((done) => setTimeout(done, 500));
+			throw new TypeError();
+		}; true`)
+
+	t.Log("A chart is lost on a page that is not refreshed.")
+	evaluate[string](t, b, `window.doomed = 'format=chart'`)
+	b.open(t, "/table/van?from=6h&to="+time.Now().UTC().Add(-time.Minute).Format(time.RFC3339))
+	b.until(t, `!doomed && document.querySelector('.plot') !== null`)
+
+	t.Log("The search for reporting intervals is lost. Without them, the hourly van would be silent too.")
+	evaluate[string](t, b, `window.doomed = 'approx_count_distinct'`)
+	b.shows(t, "/", ".tiles .figure.old .caption", "mute")
+	b.holds(t, `!doomed`)
 }

@@ -19,6 +19,7 @@ import { chosenFilters } from './filter.js';
 const MAX_SERIES = 8; // as on the node
 const MIN_REFRESH = 5000; // ms
 const MAX_REFRESH = 300000;
+const RETRY = 2000; // ms after a lost connection
 const WIDTH_STEP = 100; // pixels; viewers with similar screens share a response
 
 /**
@@ -110,7 +111,12 @@ class Chart extends HTMLElement {
     this.ariaBusy = String(request !== this.#shown);
     const content = await this.#content()
       .catch((error) => (error.name === 'AbortError' || error.unanswered ? null : [this.#heading({}), failure(error)]));
-    if (!content || load !== this.#loads) return;
+    if (load !== this.#loads) return;
+    if (!content) { // a paused page would not ask again
+      setTimeout(() => this.isConnected && load === this.#loads && this.#load(), RETRY);
+      return;
+    }
+
     this.#shown = request;
     this.ariaBusy = 'false';
     morph(this.firstChild, h('div', null, content));

@@ -48,6 +48,12 @@ function intervalOf(activity) {
   return isSteady ? span / (seconds - 1) : Math.max(MINUTE, span / (minutes - 1));
 }
 
+/** @type {(params: Record<string, string>) => Promise<{rows: any[][]}>} It fails only if the connection is lost. */
+const searchHistory = (params) => throttled(params).catch((error) => {
+  if (error.unanswered) throw error;
+  return { rows: [] }; // history may be off, or too long to search
+});
+
 /** @type {(stream: Table, keys: string[], devices: any[][], since: number) => Promise<Map<string, Activity>>} By deviceID. */
 async function activities(stream, keys, devices, since) {
   const time = quoteName(stream.time);
@@ -58,7 +64,7 @@ async function activities(stream, keys, devices, since) {
     + ` WHERE ${time} >= timestamp_millis(${since}) AND ${first} IN (${devices.map((row) => quoteText(String(row[0]))).join(', ')})`
     + ' GROUP BY ALL';
 
-  const { rows } = await throttled({ q }).catch(() => ({ rows: [] })); // history may be off, or too long to search
+  const { rows } = await searchHistory({ q });
   return new Map(rows.map((row) => {
     const [span, seconds, minutes] = row.slice(keys.length);
     return [deviceID(row.slice(0, keys.length)), { span, seconds, minutes }];
@@ -79,6 +85,11 @@ async function measure(stream, keys, devices, memory) {
   memory.next = Date.now() + Math.max(PAUSE, 10 * (Date.now() - now));
 }
 
+/** @type {(search: Promise<void>, memory: {next: number}) => Promise<void>} A search that is lost may start again. */
+const briefly = (search, memory) => Promise.race([
+  search.catch(() => { memory.next = 0; }),
+  new Promise((resolve) => setTimeout(resolve, PATIENCE))]);
+
 /** @type {(keys: Column[], devices: any[][], tables: Table[]) => Promise<Memory['intervals']>} As far as they are known. */
 async function intervalsOf(keys, devices, tables) {
   const names = keys.map((c) => c.device_key ?? c.name);
@@ -91,8 +102,7 @@ async function intervalsOf(keys, devices, tables) {
   const unknown = devices.filter((row) => !(memory.intervals.get(idOf(row))?.until > Date.now()));
   if (unknown.length > 0 && Date.now() >= memory.next) {
     memory.next = Infinity;
-    memory.search = Promise.race([measure(stream, names, unknown.slice(0, DEVICES_PER_QUERY), memory),
-      new Promise((resolve) => setTimeout(resolve, PATIENCE))]);
+    memory.search = briefly(measure(stream, names, unknown.slice(0, DEVICES_PER_QUERY), memory), memory);
   }
 
   await memory.search;
