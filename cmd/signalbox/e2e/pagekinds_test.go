@@ -31,15 +31,19 @@ func TestPageFollowsTheKindsOfTables(t *testing.T) {
 		fmt.Fprintf(&lines, "van,van=a,depot=north speed=%d,lat=60.0%d,lon=24.1 %d\n", speed, i, at)
 		fmt.Fprintf(&lines, "van,van=b,depot=north speed=%d,lat=60.0%d,lon=24.2 %d\n", speed, i, at)
 	}
-	b := pageOf(t, tablesOfEachKind, lines.String())
+	c, send := shopOf(t, tablesOfEachKind, lines.String())
+	b := openBrowser(t, c.url(0))
 
 	b.shows(t, "/table/moving", "#shape", "Latest values · key: van · all time")
 	b.shows(t, "/table/speeding", "#shape", "Time series · no known key · time: time")
 	b.shows(t, "/table/minutes", "#shape", "Periods · key: window, van · time: window")
 
-	// The total of the ROLLUP is no depot, and each van is on the map once.
+	// The total of the ROLLUP is no depot, and each van is on the map once. Only history knows that they are silent.
 	b.shows(t, "/?from=1h", "[id='figure:van_now'], [id='figure:depots']", "2")
-	b.contains(t, "h2", "Map2 current positions")
+	b.contains(t, "h2", "Map0 current positions, 2 old")
+	b.shows(t, "/table/van_now", "[id='rows:van_now'] td:nth-child(-n+2)", "a (50) b (50)")
+	send("van,van=b,depot=north speed=7,lat=60.04,lon=24.2\n")
+	b.shows(t, "/table/van_now", "[id='rows:van_now'] td:nth-child(-n+2)", "a (50) b 7")
 	b.open(t, "/?from=1h&to=10m")
 	b.contains(t, "h2", "Map2 positions at the end of the range")
 

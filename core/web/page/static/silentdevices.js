@@ -4,6 +4,7 @@
 // A device is silent if its last reading is older than a few of its own reporting intervals, as for a gap in a chart. The
 // interval comes from its readings in history. A wrong estimate only shows or omits an age: no value is hidden.
 import { query, quoteName, quoteText } from './api.js';
+import { chosenFilters } from './filter.js';
 import { throttled } from './panel.js';
 /** @import { Column, Table } from './types.js' */
 
@@ -18,7 +19,8 @@ const DEVICES_PER_QUERY = 500;
 const MIN_MINUTES = 4; // with readings, from which the short search is trusted
 const REMEMBER = 60 * MINUTE; // an interval
 const PAUSE = 20000; // ms between two searches of a stream's history
-const PATIENCE = 1500; // ms that a page waits for such a search
+const RECHECK = 5000; // ms between two searches for the last readings
+const PATIENCE = 1500; // ms that a page waits for a search
 
 /** @type {(age: number, interval?: number) => boolean} Both are in ms. */
 export const isOverdue = (age, interval) => age > (interval ? Math.max(FRESH, MISSED * interval) : WITHOUT_INTERVAL);
@@ -118,15 +120,55 @@ function streamsOf(t, tables) {
   return reached.size > 1 ? [...reached] : tables;
 }
 
+/** @type {(t: Table, time: Column) => Promise<any[][]>} The key and the last time of each device that is not fresh. */
+async function lastTimesInTable(t, time) {
+  const name = quoteName(time.name);
+  const { rows } = await query(`SELECT ${t.entity.map(quoteName).join(', ')}, ${name} FROM ${quoteName(t.name)}`
+    + ` WHERE ${name} < now() - INTERVAL ${FRESH / 1000} SECONDS ORDER BY ${name} DESC LIMIT ${MAX_DEVICES}`);
+  return rows;
+}
+
+/** @type {Map<string, {next: number, search?: Promise<void>, rows: any[][]}>} By query and dashboard filters. */
+const lastTimes = new Map();
+
+/**
+ * The same for a table without max(time). It needs the history of the only stream that the table reads.
+ * @type {(t: Table, keys: Column[], tables: Table[]) => Promise<any[][]>}
+ */
+async function lastTimesInHistory(t, keys, tables) {
+  const streams = t.reads.length > 0 ? streamsOf(t, tables).filter((x) => x.kind === 'stream') : [];
+  const [stream] = streams;
+  if (streams.length !== 1 || !stream.time || !keys.every((c) => stream.entity.includes(c.device_key))) return [];
+
+  const own = keys.map((c) => 't.' + quoteName(c.name));
+  const q = `SELECT ${own.join(', ')}, s.newest FROM ${quoteName(t.name)} AS t`
+    + ` JOIN (SELECT ${keys.map((c, i) => `${quoteName(c.device_key)} AS key${i}`).join(', ')},`
+    + ` max(${quoteName(stream.time)}) AS newest FROM ${quoteName(stream.name)} GROUP BY ALL) AS s`
+    + ` ON ${own.map((name, i) => `${name} = s.key${i}`).join(' AND ')}`
+    + ` WHERE s.newest < now() - INTERVAL ${FRESH / 1000} SECONDS ORDER BY s.newest DESC LIMIT ${MAX_DEVICES}`;
+
+  const id = [q, ...chosenFilters()].join();
+  if (!lastTimes.has(id)) lastTimes.set(id, { next: 0, rows: [] });
+  const memory = lastTimes.get(id);
+  if (Date.now() >= memory.next) {
+    memory.next = Infinity;
+    memory.search = briefly(searchHistory({ q, age: String(RECHECK / 1000) }).then(({ rows }) => {
+      Object.assign(memory, { rows, next: Date.now() + RECHECK });
+    }), memory);
+  }
+
+  await memory.search;
+  return memory.rows;
+}
+
 /** @type {(t: Table, tables: Table[]) => Promise<Map<string, string>>} The time of each one's last reading, by deviceID of t.entity. */
 export async function silentDevices(t, tables) {
+  if (t.table_kind !== 'latest' || t.entity.length === 0) return new Map();
+
   const times = t.columns.filter((c) => c.newest_time);
   const time = times.find((c) => c.name === t.time) ?? times[0];
-  if (t.table_kind !== 'latest' || !time || t.entity.length === 0) return new Map();
-
-  const { rows } = await query(`SELECT ${[...t.entity, time.name].map(quoteName).join(', ')} FROM ${quoteName(t.name)}`
-    + ` WHERE ${quoteName(time.name)} < now() - INTERVAL ${FRESH / 1000} SECONDS ORDER BY ${quoteName(time.name)} DESC LIMIT ${MAX_DEVICES}`);
   const keys = t.entity.map((name) => t.columns.find((c) => c.name === name));
+  const rows = await (time ? lastTimesInTable(t, time) : lastTimesInHistory(t, keys, tables));
   const intervals = await intervalsOf(keys, rows, streamsOf(t, tables));
 
   /** @type {[string, string][]} */
