@@ -131,8 +131,9 @@ func TestGridsActOnWhatTheyShow(t *testing.T) {
 		"cold.sql": coldRoom["cold.sql"] + `CREATE TABLE plans (id STRING, defrost DOUBLE, defrost_time TIMESTAMP, year INT, locked BOOLEAN)
 			OPTIONS (key 'id', editable 'true');`,
 		"plans.csv":  "id,defrost,defrost_time,year,locked\na,12345.2,2027-01-05T04:59:30Z,2027,true\nb,-17.5,2027-01-04T23:59:30Z,2026,false\n",
-		"rules.yaml": `groups: [{name: g, rules: [{alert: Warm, from: freezers, expr: celsius > 0, annotations: {summary: "{{ $labels.freezer }} thaws"}, by: [freezer]}]}]`,
-	}, "freezers,freezer=F4 celsius=1\nfreezers,freezer=F40 celsius=2\n")
+		"rules.yaml": `groups: [{name: g, rules: [{alert: Warm, from: freezers, expr: celsius > 0, value: celsius,
+  annotations: {summary: "{{ $labels.freezer }} thaws"}, by: [freezer]}]}]`,
+	}, "freezers,freezer=F4 celsius=1234.5678\nfreezers,freezer=F40 celsius=2\n")
 	b := openBrowser(t, c.url(0))
 	b.moveTo(t, "America/New_York")
 
@@ -168,6 +169,13 @@ func TestGridsActOnWhatTheyShow(t *testing.T) {
 				t.Errorf("%s: %s", search, file)
 			}
 		}
+	})
+
+	t.Run("only a dashboard rounds the value of an alert", func(t *testing.T) {
+		b.shows(t, "/alerts?q=F4", "#alerts [data-part=value]", "1234.5678")
+		b.shows(t, "/key/freezer/F4", "[data-part=value], [data-part=max]", "1234.5678 1234.5678")
+		b.open(t, "/")
+		b.contains(t, "#alerts [data-part=value]", "1,234.6")
 	})
 
 	t.Run("the console keeps and downloads what is typed", func(t *testing.T) {

@@ -67,9 +67,10 @@ export function message(parts) {
  * @param {Alert[]} list
  * @param {object} [options]
  * @param {string} [options.own] A label that all share, which is not shown.
+ * @param {boolean} [options.rounded] It is the panel of a dashboard.
  * @param {(a: Alert) => ?Element} [options.checkbox] Makes it the full list, with selection, severity and message.
  */
-export function alertGrid(list, { own, checkbox } = {}) {
+export function alertGrid(list, { own, rounded, checkbox } = {}) {
   const full = Boolean(checkbox);
   /** @type {(a: Alert) => Record<string, any>} */
   const cells = (a) => {
@@ -81,7 +82,7 @@ export function alertGrid(list, { own, checkbox } = {}) {
       state: [checkbox?.(a), badge(a)],
       alert: [a.rule, !full && summary ? h('small', { class: 'summary', title: summary }, summary) : null],
       about: deviceLinks(a, around(begun, ended), own),
-      value: a.value && !isNaN(Number(a.value)) ? Number(a.value) : a.value ?? '',
+      value: rounded && a.value && !isNaN(Number(a.value)) ? Number(a.value) : a.value ?? '',
       since: h('span', { title: bothTimes(since) }, full ? [time(since), h('small', null, ago(since))] : ago(since)),
       severity: a.by.severity ?? '',
       message: message([summary, reasonText(a.reason)]),
@@ -94,7 +95,7 @@ export function alertGrid(list, { own, checkbox } = {}) {
       may('operate') && 'care'].filter((part) => part);
   const heads = { about: 'Device', care: h('span', { class: 'unseen' }, 'Actions') };
   const columns =
-    parts.map((part) => ({ name: part, part, head: heads[part], type: part === 'value' ? 'double' : undefined }));
+    parts.map((part) => ({ name: part, part, head: heads[part], ...(part === 'value' && { type: 'double', exact: !rounded }) }));
   /** @param {any} cell */
   const joined = (cell) => {
     if (!Array.isArray(cell)) return cell;

@@ -45,6 +45,6 @@ export function episodeGrid(list, { device, compact } = {}) {
   if (rows.every((row) => row.device.textContent === '')) hidden.push('device');
   const parts = Object.keys(rows[0]).filter((part) => !hidden.includes(part));
   const columns =
-    parts.map((part) => ({ name: part, part, type: ['min', 'max'].includes(part) ? 'double' : undefined }));
+    parts.map((part) => ({ name: part, part, ...(['min', 'max'].includes(part) && { type: 'double', exact: true }) }));
   return grid('episodes', 'Alert episodes', columns, rows.map((row) => parts.map((part) => row[part])));
 }

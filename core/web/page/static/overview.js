@@ -122,7 +122,8 @@ function activeCard(active, pending) {
   if (active.length + pending === 0) return null;
   const note = [active.length > 0 && number(active.length) + ' active', pending > 0 && number(pending) + ' pending'];
   return card(h('a', { href: '#/alerts' }, 'Alerts'), note.filter((text) => text).join(', '),
-    active.length > 0 ? [h('a', { class: 'corner', href: '#/alerts' }, 'View all'), alertGrid(active.slice(0, MAX_ROWS))]
+    active.length > 0 ? [h('a', { class: 'corner', href: '#/alerts' }, 'View all'),
+      alertGrid(active.slice(0, MAX_ROWS), { rounded: true })]
       : h('p', { class: 'empty' }, 'No active alerts.'));
 }
 
