@@ -87,6 +87,8 @@ func TestTheAddressIsTheView(t *testing.T) {
 		b.shows(t, "/", ".heading .choices a[href='#/page/tokyo']", "Far away")
 		b.shows(t, "/page/Far%20away", "h1", "Far away")
 		b.shows(t, "/page/Nope", "h1", "Dashboard not found")
+		b.shows(t, "/table/nope", "h1", "Table not found")
+		b.shows(t, "/table/nope$late", "h1", "Table not found")
 		b.shows(t, "/key/freezer/F99", "main h2", "Device not found")
 		for options, want := range map[string]string{"from=garbage": "no valid time range", "from=today&zone=Mars": "“Mars”"} {
 			b.open(t, "/?"+options)

@@ -49,6 +49,8 @@ export async function tablePage(name, options) {
   }
 
   const t = declared ?? await systemTable(name, tables);
+  if (!t) return tableNotFound(name);
+
   const title = h('h1', null, label(t.name));
   const suspended = t.suspended ? h('p', { class: 'bad' }, 'This table is suspended: ', t.suspended, '.') : null;
   let where = '';
@@ -120,11 +122,20 @@ function plotCard(t, options, where, keys) {
     overTime(t, about, shown.name, { where }));
 }
 
-// systemTable describes a table that is not declared, such as bus$late.
+const tableNotFound = (name) => h('div', { class: 'page wide' }, h('h1', null, 'Table not found'),
+  h('p', null, `There is no stream or table named “${name}”. It may have been renamed or dropped.`),
+  h('p', null, h('a', { href: '#/tables' }, 'All tables')));
+
+// systemTable describes a table that is not declared, such as bus$late. It returns null if there is none.
 async function systemTable(name, tables) {
   const stored = tables.find((t) => t.name + '$history' === name);
   if (stored) return { ...stored, name };
-  const { rows } = await query('DESCRIBE ' + quoteName(name));
+
+  const { rows } = await query('DESCRIBE ' + quoteName(name)).catch((error) => {
+    if (!error.message.includes('TABLE_OR_VIEW_NOT_FOUND')) throw error;
+    return {};
+  });
+  if (!rows) return null;
   return { name, kind: 'system', columns: rows.map(([column, type]) => ({ name: column, type })), key: [], entity: [], reads: [], time: rows.some(([c]) => c === 'time') ? 'time' : '' };
 }
 
