@@ -146,6 +146,16 @@ func TestGridsActOnWhatTheyShow(t *testing.T) {
 		b.shows(t, "/sql?q="+url.QueryEscape(peaks), "table:has(#sql-rows) th", "freezer peak peak_time time")
 	})
 
+	t.Run("a grid says when it scrolls", func(t *testing.T) {
+		const saysSo = `getComputedStyle(document.querySelector('.scroll'), '::before').content.includes('more columns')`
+		b.do(t, chromedp.EmulateViewport(360, 700))
+		b.checkViews(t, 360, "/table/plans")
+		b.until(t, saysSo)
+		b.open(t, "/sql?q=SELECT+2")
+		b.until(t, "!"+saysSo)
+		b.do(t, chromedp.EmulateViewport(desktop, 700))
+	})
+
 	t.Run("search and filter", func(t *testing.T) {
 		for options, want := range map[string]string{
 			"q=2027-01-04+23:59":                               "a",
