@@ -35,18 +35,31 @@ const WIDTH_STEP = 100; // pixels; viewers with similar screens share a response
 
 const COLORS = Array.from({ length: MAX_SERIES }, (_, i) => 'color' + i);
 
-/** @type {Map<string, string>} The colour that each series got first, so that a device looks alike in all charts. */
+/** @type {Map<string, string>} The colour of each series, so that a device looks alike in all charts. */
 const usualColors = new Map();
 
-/** @type {(names: string[]) => string[]} Gives each name its usual colour, unless an earlier one has that. */
+/** @type {Set<string>} Series whose usual colour has changed. It changes only once, because there may be too few for all. */
+const recolored = new Set();
+
+/**
+ * Gives each name its usual colour. If an earlier name has that, it gets a free one, and the other charts follow.
+ * @type {(names: string[]) => string[]}
+ */
 function colorsFor(names) {
   const colors = names.map((name) => usualColors.get(name)).map((c, i, all) => (all.indexOf(c) === i ? c : undefined));
   const free = COLORS.filter((c) => !colors.includes(c));
-  return names.map((name, i) => {
-    const color = colors[i] ?? free.shift();
-    if (!usualColors.has(name)) usualColors.set(name, color);
-    return color;
+  const before = recolored.size;
+  names.forEach((name, i) => {
+    if (colors[i]) return;
+    colors[i] = free.shift();
+    if (recolored.has(name)) return;
+
+    if (usualColors.has(name)) recolored.add(name);
+    usualColors.set(name, colors[i]);
   });
+
+  if (recolored.size > before) queueMicrotask(Chart.reloadAll);
+  return colors;
 }
 
 let charts = 0;
@@ -60,6 +73,10 @@ class Chart extends HTMLElement {
   #loads = 0;
   #shown = ''; // the request whose response is on the screen
   #resize = new ResizeObserver(() => this.clientWidth !== this.#width && this.#load());
+
+  static reloadAll() {
+    for (const el of document.querySelectorAll('signalbox-chart')) if (el instanceof Chart) el.#load();
+  }
 
   connectedCallback() {
     this.#selected = history.state?.series?.[this.spec.sql] ?? [];
@@ -144,7 +161,8 @@ class Chart extends HTMLElement {
       const own = await this.#fetch(sql, selected); // all of them, because a response numbers its states
       for (const s of own.series) {
         const i = listed.findIndex((x) => x.name === s.name);
-        const color = listed[i]?.color ?? COLORS.find((c) => !drawn().some((x) => x.color === c));
+        const color = listed[i]?.color
+          ?? [usualColors.get(s.name), ...COLORS].find((c) => c && !drawn().some((x) => x.color === c));
         listed[i < 0 ? listed.length : i] = this.#styled(s, color);
       }
       data = { ...data, states: own.states };

@@ -22,7 +22,7 @@ export const LETTER = 7; // approximate width in pixels
 export const TOP = 10;
 const DAY = 86400000;
 const LINE = 13; // pixels of a row of labels
-const MAX_LABEL_ROWS = 4;
+const MAX_LABEL_ROWS = 6;
 
 /** @type {(text: string, letters: number) => string} */
 export const clip = (text, letters) => (text.length > letters ? text.slice(0, letters - 1) + '…' : text);
