@@ -60,7 +60,7 @@ func TestPageShowsTheGraph(t *testing.T) {
 	evaluate[bool](t, b, fmt.Sprintf(`const original = fetch, name = %q;
 		window.fetch = async (url, options) => {
 			const more = {
-				'v1/jobs': { jobs: [{ id: 7, cause: name, tables: ['t47'], phase: 'computing', total: 200, percent: 40 }] },
+				'v1/jobs': { jobs: [{ id: 7, cause: name, tables: ['t47', 'coming'], phase: 'computing', total: 200, percent: 40 }] },
 				'v1/status': { suspended: [{ kind: 'streaming', name: 't03', why: name }],
 					destinations: [{ table: 't02', sink: 'sqlite', to: name }],
 					sink_gaps: [{ sink: 'cassandra', cause: name, resending: ['t01'], resent_rows: 1234 }] },
@@ -69,14 +69,17 @@ func TestPageShowsTheGraph(t *testing.T) {
 			return more ? Response.json({ ...await response.json(), ...more }) : response;
 		}; true`, markupName))
 	b.checkViews(t, phone, "/pipeline")
-	b.contains(t, "#jobs", markupName+"t47computing40 % of 200 readings")
+	b.contains(t, "#jobs", markupName+"t47, comingcomputing40 % of 200 readings")
+	b.until(t, `document.getElementById('jobs').getBoundingClientRect().top < document.querySelector('.graph').getBoundingClientRect().top`)
+	b.contains(t, ".part[title='Streaming table coming']", "computing, 40 %")
 	b.contains(t, ".part[data-tone=calm]", "Job 7")
 	b.contains(t, ".part[data-tone=bad]", "Suspended: "+markupName)
-	b.contains(t, ".shortcuts", "Need attention (2)t03t47")
+	b.contains(t, ".shortcuts", "Need attention (3)t03t47coming")
 	b.contains(t, "#gaps", "t011,234")
 	b.clickText(t, ".part", "sqlite")
 	b.contains(t, "dialog", "t02 goes to"+markupName)
 	b.clickText(t, "dialog button", "Close")
+	b.shows(t, "/table/coming", "#backfill", "The table appears here when its backfill is done. Job 7 is computing: 40 %.")
 	b.checkAccess(t, "/pipeline?q=t4")
 	if p := b.complaints(); len(p) > 0 {
 		t.Errorf("the browser complains: %s", strings.Join(p, "; "))

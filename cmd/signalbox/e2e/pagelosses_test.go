@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
 )
 
@@ -69,5 +70,27 @@ func TestEmptyScreensSayWhatToDo(t *testing.T) {
 		"/pipeline": "signalbox apply", "/fleet": "signalbox-edge"} {
 		b.open(t, path)
 		b.contains(t, "main .empty code", command)
+	}
+}
+
+func TestACauseIsListedAboveItsEffects(t *testing.T) {
+	suite.Part(t, "browser")
+	t.Parallel()
+	c, _ := shopOf(t, map[string]string{"cold.sql": coldRoom["cold.sql"], "rules.yaml": `groups:
+  - name: cold
+    rules: [{alert: Absent, from: freezers, absent_for: 2s, by: [freezer], labels: {severity: critical}}]`},
+		"freezers,freezer=F1 celsius=1\nfreezers,freezer=F2 celsius=1\n")
+	b := openBrowser(t, c.url(0))
+	b.shows(t, "/alerts?rule=Absent", "#alerts [data-part=state]", "no data no data")
+
+	// This is the built-in rule without its delay.
+	c.apply(c.write("away.yaml", "groups: [{name: signalbox, rules: [{alert: BrokerAway, from: '`$health`', "+
+		"expr: state = 'no source', by: [agent], labels: {severity: critical}}]}]"))
+	c.process("cut-off", "signalbox-edge", "--agent", "cut-off", "--core", c.addrs[0], "--data-dir", t.TempDir(), "--http", "",
+		"--mqtt-brokers", "tcp://"+devservices.FreeAddress(t),
+		"--config", c.write("cut-off.yaml", "mappings: [{topic: 'shop/{name}', format: line_protocol}]")).start()
+	for _, path := range []string{"/alerts", "/"} {
+		b.open(t, path)
+		b.until(t, `/BrokerAway.*Absent.*Absent/.test(document.getElementById('alerts').textContent)`)
 	}
 }
