@@ -147,7 +147,7 @@ func TestGridsActOnWhatTheyShow(t *testing.T) {
 	})
 
 	t.Run("a grid says when it scrolls", func(t *testing.T) {
-		const saysSo = `getComputedStyle(document.querySelector('.scroll'), '::before').content.includes('more columns')`
+		const saysSo = `getComputedStyle(document.querySelector('.scroll'), '::before').content.includes('Scroll sideways')`
 		b.do(t, chromedp.EmulateViewport(360, 700))
 		b.checkViews(t, 360, "/table/plans")
 		b.until(t, saysSo)
