@@ -56,7 +56,7 @@ CREATE STREAMING TABLE minutes AS SELECT window.start AS start, car, max(km) AS 
 func TestARowOfTripsOpensItsTrip(t *testing.T) {
 	suite.Part(t, "browser")
 	t.Parallel()
-	start := time.Now().UTC().Truncate(time.Second).Add(-40*time.Minute + 250*time.Millisecond)
+	start := time.Now().UTC().Truncate(time.Second).Add(-21*time.Minute + 250*time.Millisecond)
 	var lines strings.Builder
 	for i, gear := range []int{0, 1, 1, 0, 1} { // two trips, with a reading every five minutes
 		fmt.Fprintf(&lines, "car,car=%s km=%d,gear=%di,lat=60,lon=24.%d %d\n",
