@@ -130,7 +130,7 @@ func TestGridsActOnWhatTheyShow(t *testing.T) {
 	c, _ := shopOf(t, map[string]string{
 		"cold.sql": coldRoom["cold.sql"] + `CREATE TABLE plans (id STRING, defrost DOUBLE, defrost_time TIMESTAMP, year INT, locked BOOLEAN)
 			OPTIONS (key 'id', editable 'true');`,
-		"plans.csv":  "id,defrost,defrost_time,year,locked\na,12345.2,2027-01-05T04:59:30Z,2027,true\nb,-17.5,2027-01-04T23:59:30Z,2026,false\n",
+		"plans.csv": "id,defrost,defrost_time,year,locked\na,12345.2,2027-01-05T04:59:30Z,2027,true\nb,-17.5,2027-01-04T23:59:30Z,2026,false\n",
 		"rules.yaml": `groups: [{name: g, rules: [{alert: Warm, from: freezers, expr: celsius > 0, value: celsius,
   annotations: {summary: "{{ $labels.freezer }} thaws"}, by: [freezer]}]}]`,
 	}, "freezers,freezer=F4 celsius=1234.5678\nfreezers,freezer=F40 celsius=2\n")
