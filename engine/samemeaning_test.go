@@ -59,6 +59,9 @@ func (s *meterSite) send(at int64, r meterReading) {
 		s.t.Fatal(out.Late, out.Rejected)
 	}
 	for _, c := range out.Changes {
+		if c.Table == "renamed" {
+			continue
+		}
 		for i, id := range c.IDs {
 			if s.stored[id] = rowText(c.Rows, i); c.IsDeleted(i) {
 				delete(s.stored, id)
@@ -216,8 +219,10 @@ func TestPeriodsCloseWithoutAWatermark(t *testing.T) {
 		"SELECT hour, count(*) AS n FROM (SELECT time_bucket(INTERVAL 1 HOUR, time) AS hour FROM STREAM s) GROUP BY ALL",
 		"SELECT date_trunc('HOUR', time) AS hour, sum(kwh) AS kwh FROM " + union + " GROUP BY 1",
 		"SELECT window.start AS hour, sum(kwh) AS kwh FROM " + union + " GROUP BY window(time, '1 hour')",
+		"SELECT date_trunc('HOUR', time) AS hour, sum(kwh) AS kwh " +
+			"FROM (SELECT time, kwh FROM STREAM s UNION ALL SELECT at, kwh FROM STREAM renamed) GROUP BY 1",
 	} {
-		script := "CREATE STREAMING TABLE x AS " + query
+		script := "CREATE STREAMING TABLE renamed AS SELECT kwh, time AS at FROM STREAM s; CREATE STREAMING TABLE x AS " + query
 		s := newMeterSite(t, script, func(o *engine.Options) { o.MaxKeys = 50 })
 		reference := newMeterSite(t, script, func(o *engine.Options) { o.Level = feature.ImpliedWatermarks.Level() - 1 })
 
@@ -236,6 +241,18 @@ func TestPeriodsCloseWithoutAWatermark(t *testing.T) {
 				s.Engine = throughSnapshot(t, s.Engine, s.opt)
 			}
 		}
+	}
+}
+
+// The second branch has a time that no watermark bounds, so any window can still get rows.
+func TestWindowsOfAnUnboundedTimeStayOpen(t *testing.T) {
+	s := newMeterSite(t, "CREATE STREAMING TABLE x AS SELECT sum(kwh) AS kwh FROM (SELECT time, kwh FROM STREAM s "+
+		"UNION ALL SELECT timestamp_seconds(amps), 10 * kwh FROM STREAM s) GROUP BY window(time, '1 day')", nil)
+	for i := range int64(3) {
+		s.send(meterStart+i*1e6, meterReading{kwh: 1})
+	}
+	if got := s.rows(); got != "3 30" {
+		t.Errorf("the rows are %s, want 3 30", got)
 	}
 }
 

@@ -40,7 +40,7 @@ type analyzer struct {
 	nested nested
 
 	// These fields are only set by withClosingPeriods.
-	closesPeriods    bool // the parts of spans close periods too
+	closesPeriods    bool // the parts of spans, and unions of different streams, close periods too
 	impliesWatermark bool // every stream has a WATERMARK without a delay
 
 	// These fields are only set by AdHoc.

@@ -155,7 +155,7 @@ func (a *analyzer) setOp(s *sql.SetOp, sc scope) *rel {
 	if t := left.node.Schema().Time; t == right.node.Schema().Time {
 		time = t
 	}
-	out.node = &plan.Union{Branches: []plan.Node{left.node, right.node}, Out: out.schema(time)}
+	out.node = &plan.Union{Branches: []plan.Node{left.node, right.node}, Out: out.schema(time), ClosesPeriods: a.closesPeriods}
 	a.mark(out.node, s.Pos)
 	if s.All {
 		return out

@@ -159,7 +159,7 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 	// Without any lateness, as in a replay, closed periods would lose readings.
 	var revises func(*plan.Query) bool
 	if opts.StateTTL == 0 && (s.Lateness > 0 || declaresLateness(st)) {
-		revises = func(q *plan.Query) bool { return stream.Revises(q, *s.Level) }
+		revises = func(q *plan.Query) bool { return stream.Revises(q, *s.Level) && !waitsForUnboundedTime(q, *s.Level) }
 	}
 
 	q, errs := analyze.All(st.Query, s.withOptionalColumns(known), analyze.Options{

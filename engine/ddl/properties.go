@@ -28,6 +28,12 @@ func (c *Catalog) derive(r *Relation) {
 	r.settleShape()
 }
 
+// waitsForUnboundedTime reports whether a query waits for a time that follows no watermark, whatever its inputs are.
+func waitsForUnboundedTime(q *plan.Query, level int) bool {
+	gaps := plan.Derive(q, plan.Options{}, property.Context{Level: level}).Gaps
+	return slices.ContainsFunc(gaps, func(gap property.Gap) bool { return gap.Table == "" && !gap.Loose })
+}
+
 // propertiesOf returns what the readers of a relation inherit.
 func (c *Catalog) propertiesOf(name string) property.Table {
 	switch r := c.Find(name); {

@@ -144,7 +144,7 @@ func OverTime(n Node, e expr.Expr) expr.Expr {
 		case *Union:
 			made := OverTime(x.Branches[0], e)
 			for _, b := range x.Branches[1:] {
-				if other := OverTime(b, e); made == nil || other == nil || other.String() != made.String() {
+				if other := OverTime(b, e); made == nil || other == nil || !x.computesAlike(made, other) {
 					return nil
 				}
 			}
@@ -178,6 +178,17 @@ func OverTime(n Node, e expr.Expr) expr.Expr {
 			}
 		}
 	}
+}
+
+// computesAlike reports whether two branches compute the same function of their event times.
+func (n *Union) computesAlike(a, b expr.Expr) bool {
+	anonymous := func(x expr.Expr) expr.Expr {
+		if _, plain := expr.ColumnOrdinal(x); plain && n.ClosesPeriods {
+			return expr.NewColumn(0, "time", x.Type())
+		}
+		return x
+	}
+	return expr.Rewrite(a, anonymous).String() == expr.Rewrite(b, anonymous).String()
 }
 
 // withInputTime replaces the start of a part in e by the time of its reading, if the parts close periods.

@@ -85,6 +85,9 @@ type Dedup struct {
 	// TakesLate is set if no operator above reads the event time and it expires no key. Spark prunes the column in
 	// that case, so no row is dropped as late.
 	TakesLate bool
+
+	// Lenient is set if the watermark below is only implied. Keys then stay for longer, so that late rows still count.
+	Lenient bool
 }
 
 // Filter keeps the rows where Cond is true.
@@ -229,6 +232,8 @@ type Join struct {
 	UntilEnd int64
 	// Bound is what the keys and Cond imply about the distance of the event times, or nil if they imply nothing.
 	Bound *TimeBound
+	// Lenient is like Dedup.Lenient, for an inner join of two streams.
+	Lenient bool
 
 	// Read says for each left and right column whether the join or an operator above it reads the column.
 	Read []bool
@@ -294,6 +299,9 @@ type Single struct{ Input Node }
 type Union struct {
 	Branches []Node
 	Out      *column.Schema
+
+	// ClosesPeriods lets periods close even if the event times of the branches have different names or positions.
+	ClosesPeriods bool
 }
 
 // SetOp is INTERSECT or EXCEPT.
