@@ -244,6 +244,44 @@ func TestPeriodsCloseWithoutAWatermark(t *testing.T) {
 	}
 }
 
+// Readings come again, and out of order. With little room, DEDUP and the join must do with less than a day of state.
+func TestPeriodsOverDedupAndJoinsCloseWithoutAWatermark(t *testing.T) {
+	const hourly = "SELECT date_trunc('HOUR', a.time) AS hour, count(*) AS n, sum(a.kwh) AS kwh FROM STREAM s "
+	const join = hourly + "a JOIN STREAM s b ON a.house = b.house AND "
+	for _, query := range []string{
+		hourly + "DEDUP BY (house, time) a GROUP BY 1",
+		hourly + "DEDUP a GROUP BY 1",
+		hourly + "DEDUP BY (amps) a GROUP BY 1",
+		join + "a.time = b.time GROUP BY 1",
+		join + "b.time BETWEEN a.time AND a.time + INTERVAL 20 MINUTES GROUP BY 1",
+	} {
+		for _, c := range []struct {
+			maxKeys int
+			back    int64 // how many readings ago a repeated one was first sent
+		}{{1000, 120}, {120, 6}} {
+			script := "CREATE STREAMING TABLE x AS " + query
+			s := newMeterSite(t, script, func(o *engine.Options) { o.MaxKeys = c.maxKeys })
+			reference := newMeterSite(t, script, func(o *engine.Options) { o.Level = feature.ImpliedWatermarks.Level() - 1 })
+
+			for i := range int64(1200) {
+				n := i
+				if i%5 == 4 {
+					n -= c.back + i%2 // an even distance of 120 fills a gap, and the others repeat a reading
+				}
+				for _, site := range []*meterSite{s, reference} {
+					site.send(meterStart+n*meterHour/6, meterReading{amps: n / 100, kwh: float64(n)})
+				}
+				if i%100 == 0 {
+					s.Engine = throughSnapshot(t, s.Engine, s.opt)
+				}
+			}
+			if s.rows() != reference.rows() {
+				t.Errorf("%s, with %d keys:\n%s, want\n%s", query, c.maxKeys, s.rows(), reference.rows())
+			}
+		}
+	}
+}
+
 // The second branch has a time that no watermark bounds, so any window can still get rows.
 func TestWindowsOfAnUnboundedTimeStayOpen(t *testing.T) {
 	s := newMeterSite(t, "CREATE STREAMING TABLE x AS SELECT sum(kwh) AS kwh FROM (SELECT time, kwh FROM STREAM s "+
@@ -257,9 +295,10 @@ func TestWindowsOfAnUnboundedTimeStayOpen(t *testing.T) {
 }
 
 func TestPeriodsOfTimeWeightedAggregatesClose(t *testing.T) {
-	for _, watermark := range []string{"", "WATERMARK time DELAY OF INTERVAL 0 SECONDS"} {
+	const watermark = "WATERMARK time DELAY OF INTERVAL 0 SECONDS"
+	for _, clauses := range []string{"", watermark, "DEDUP BY (house, time)", watermark + " DEDUP BY (house, time)"} {
 		script := "CREATE STREAMING TABLE x AS SELECT date_trunc('HOUR', time) AS hour, house, counter_increase(kwh, time) AS used " +
-			"FROM STREAM s " + watermark + " GROUP BY 1, 2"
+			"FROM STREAM s " + clauses + " GROUP BY 1, 2"
 		s := newMeterSite(t, script, func(o *engine.Options) { o.MaxKeys = 50 })
 		reference := newMeterSite(t, script, func(o *engine.Options) { o.Level = feature.ImpliedWatermarks.Level() - 1 })
 
@@ -277,7 +316,7 @@ func TestPeriodsOfTimeWeightedAggregatesClose(t *testing.T) {
 		// The newest reading may still wait for the watermark.
 		got, want := strings.Fields(s.rows()), strings.Fields(reference.rows())
 		if n := len(want) - 2; len(got) < n || n < 200 || !slices.Equal(got[:n], want[:n]) {
-			t.Errorf("with %q:\n%s, want\n%s", watermark, got, want)
+			t.Errorf("with %q:\n%s, want\n%s", clauses, got, want)
 		}
 	}
 }

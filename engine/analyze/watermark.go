@@ -86,10 +86,38 @@ func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Q
 	again.closesPeriods = true
 	again.impliesWatermark = !hasWatermark(written.Root)
 	var closing *plan.Query
-	if expr.Try(func() { closing = again.analyze(q) }) != nil || !a.opt.Revises(closing) {
+	if expr.Try(func() { closing = again.analyze(q) }) != nil || plan.Any(closing.Root, isEndlessJoin) {
+		return written
+	}
+	if again.impliesWatermark {
+		markLenient(closing.Root)
+	}
+	if !a.opt.Revises(closing) {
 		return written
 	}
 	return closing
+}
+
+func isStreamJoin(n *plan.Join) bool { return plan.IsStreaming(n.Left) && plan.IsStreaming(n.Right) }
+
+// isEndlessJoin reports whether n is a join of two streams in which a row can find a match at any later time. The period
+// of that row never ends.
+func isEndlessJoin(n plan.Node) bool {
+	join, ok := n.(*plan.Join)
+	return ok && isStreamJoin(join) && !join.Evicts()
+}
+
+// markLenient lets DEDUP and joins take the rows that are behind an implied watermark, as they would without it.
+func markLenient(root plan.Node) {
+	for n := range plan.All(root) {
+		switch n := n.(type) {
+		case *plan.Dedup:
+			n.Lenient = n.EventKey >= 0
+			n.TakesLate = n.EventKey < 0
+		case *plan.Join:
+			n.Lenient = isStreamJoin(n)
+		}
+	}
 }
 
 // mayKeepPeriods reports whether a plan may have periods that never close. The times of the parts of spans cannot be
@@ -103,21 +131,15 @@ func mayKeepPeriods(root plan.Node) bool {
 	return plan.KeptForEver(root, 0) != "" || slices.ContainsFunc(plan.Aggregates(root), keepsParts)
 }
 
-// canClosePeriods reports whether a query in update mode aggregates a stream or a union of streams, and needs no group
-// again after its period has ended.
+// canClosePeriods reports whether a query in update mode aggregates streams, and needs no group again after its period
+// has ended.
 func canClosePeriods(q *plan.Query) bool {
 	for n := range plan.All(q.Root) {
 		switch n := n.(type) {
 		case *plan.Recompute:
 			return false
-		case *plan.Dedup: // it would drop every late reading
-			return false
 		case *plan.Filter:
 			if n.Fades {
-				return false
-			}
-		case *plan.Join:
-			if plan.IsStreaming(n.Left) && plan.IsStreaming(n.Right) {
 				return false
 			}
 		case *plan.Scan:

@@ -124,10 +124,19 @@ func KeptForEver(root Node, ttl int64) string {
 // overScanTime rewrites an expression over the output of n as one over the event time of a scan. It returns nil if the
 // expression depends on anything else. Of a union, the first branch that gives a result counts.
 func overScanTime(n Node, e expr.Expr) expr.Expr {
-	switch from, made, _ := Origin(n, e); from := from.(type) {
+	switch from, made, _ := OriginOrJoin(n, e); from := from.(type) {
 	case *Scan:
 		if from.Out.Time >= 0 && slices.Equal(expr.Columns(nil, made), []int{from.Out.Time}) {
 			return made
+		}
+	case *Join:
+		width := len(from.Left.Schema().Fields)
+		switch cols := expr.Columns(nil, made); {
+		case len(cols) == 0:
+		case slices.Max(cols) < width:
+			return overScanTime(from.Left, made)
+		case slices.Min(cols) >= width && slices.Max(cols) < width+len(from.Right.Schema().Fields):
+			return overScanTime(from.Right, expr.Moved(made, -width))
 		}
 	case *Union:
 		for _, branch := range from.Branches {
@@ -257,6 +266,8 @@ func stateText(n Node, o Options) string {
 		switch {
 		case n.Within:
 			return "one entry per key until its first event time + " + DurationText(n.Delay) + " <= watermark"
+		case n.Lenient:
+			return "one entry per key until its event time + at most 1 day <= watermark"
 		case n.EventKey >= 0:
 			return "one entry per key until its event time <= watermark"
 		}
@@ -267,6 +278,9 @@ func stateText(n Node, o Options) string {
 		}
 		if n.Bound == nil {
 			return "every row of both streams, for ever: bound the distance of their times in ON"
+		}
+		if n.Lenient {
+			return "the rows of both streams until at most 1 day after the watermark passes what can still match"
 		}
 		return "the rows of both streams until the watermark passes what can still match"
 	case *Limit:

@@ -135,7 +135,8 @@ func (n *Watermark) describe(cols []string) Operator {
 }
 
 func (n *Dedup) describe(cols []string) Operator {
-	return op("Dedup", part("keys", "by", namesAt(cols, n.Keys)...), flag("within watermark", n.Within))
+	return op("Dedup", part("keys", "by", namesAt(cols, n.Keys)...), flag("within watermark", n.Within),
+		flag("lenient", n.Lenient))
 }
 
 func (n *Filter) describe(cols []string) Operator {
@@ -263,7 +264,8 @@ func (n *Join) describe(cols []string) Operator {
 		part("keys", "", left...),
 		part("condition", "if", texts(cols, n.Cond)...),
 		part("values of the row", "for each", params...),
-		flag("as IN", n.NullAware))
+		flag("as IN", n.NullAware),
+		flag("lenient", n.Lenient))
 	if by := n.Nearest; by.Rank != nil {
 		direction := map[bool]string{false: " by smallest ", true: " by largest "}[by.Largest]
 		o.Parts = append(o.Parts, part("best matches", "keeping", fmt.Sprint(by.Count, direction, texts(cols, by.Rank)[0])))

@@ -23,7 +23,8 @@ type dedupOp struct {
 	// judge is the mark by which rows are late. It applies even if the event time is not among the keys.
 	judge *mark
 	// time is the column that is compared with judge, or -1 if no row is late.
-	time int
+	time   int
+	leeway leeway
 
 	keys *keys
 	ctx  expr.Context
@@ -48,7 +49,7 @@ type dedupOp struct {
 func (b *builder) dedup(n *plan.Dedup, next operator) (flow, error) {
 	s := n.Input.Schema()
 	exprs := lists.Map(n.Keys, func(k int) expr.Expr { return expr.NewColumn(k, s.Fields[k].Name, s.Fields[k].Type) })
-	op := &dedupOp{p: b.p, node: n, next: next, keys: newKeys(b.p, exprs)}
+	op := &dedupOp{p: b.p, node: n, next: next, keys: newKeys(b.p, exprs), leeway: newLeeway(n.Lenient)}
 	f, err := b.build(n.Input, op)
 
 	m := b.markOf(n, f.mark)
@@ -73,6 +74,7 @@ func (b *builder) dedup(n *plan.Dedup, next operator) (flow, error) {
 	op.timers = op.progress.newTimers(&op.wait, b.p.maxHeldKeys, func(x deadline.Deadline) (int32, bool) {
 		return x.N, op.until[x.N] == x.At
 	})
+	op.timers.upTo = op.leeway.upTo
 
 	b.add(op)
 	return f, err
@@ -87,7 +89,7 @@ func (o *dedupOp) push(c *chunk) {
 
 	takesLate := o.node.TakesLate || (o.p.sampling.KeepLate && !o.node.Within)
 	if o.judge != nil && o.time >= 0 && !takesLate {
-		sel = o.progress.dropLate(c, o.keys, c.b.Cols[o.time], sel, 0, &o.late)
+		sel = o.progress.dropLate(c, o.keys, c.b.Cols[o.time], sel, o.leeway.micros, &o.late)
 	}
 	o.c.sel = sel
 	if selLen(sel, c.b.Len) == 0 || o.p.pushedInParts(&o.ctx, &o.c, o.push) {
@@ -167,12 +169,22 @@ func (o *dedupOp) expiry(b *column.Batch, r int) int64 {
 func (o *dedupOp) wants() bool { return o.m != nil && o.keys.table.Live() > 0 }
 
 func (o *dedupOp) endPass() {
-	if o.m != nil && o.m.evict != noMark {
-		for _, x := range o.timers.due(o.m.evict) {
-			if o.until[x.N] == x.At {
-				o.keepUntil(x.N, absent)
-				o.keys.table.Remove(x.N)
-			}
+	if o.m == nil || o.m.evict == noMark {
+		return
+	}
+
+	o.evict()
+	for o.keys.table.Live() > o.p.maxHeldKeys() && o.leeway.shrink(o.progress) {
+		o.evict()
+	}
+}
+
+// evict forgets the keys that are due.
+func (o *dedupOp) evict() {
+	for _, x := range o.timers.due(o.m.evict) {
+		if o.until[x.N] == x.At {
+			o.keepUntil(x.N, absent)
+			o.keys.table.Remove(x.N)
 		}
 	}
 }
@@ -182,6 +194,7 @@ func (o *dedupOp) size() (keys, bytes int64) {
 }
 
 func (o *dedupOp) saveOrLoad(f *fields) {
+	o.leeway.saveOrLoad(f)
 	f.table(o.keys.table)
 	s := groupState{ages: o.until}
 	f.groups(&o.views, nil, len(o.until), &s, noRevs, withAges)

@@ -260,6 +260,9 @@ func (s *rowStore) bytes() int64 {
 	return int64(s.rows.Len)*int64(48+12*len(s.rows.Cols)) + s.text
 }
 
+// liveBytes is like bytes, but leaves out the free slots.
+func (s *rowStore) liveBytes() int64 { return s.live*int64(48+12*len(s.rows.Cols)) + s.text }
+
 // match sets the matched flag of a row.
 func (s *rowStore) match(slot int32) {
 	if !s.matched[slot] {

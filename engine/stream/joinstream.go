@@ -26,6 +26,7 @@ type streamJoinOp struct {
 
 	m         *mark // nil without a watermark; rows are then kept for ever
 	grace     int64 // a row is late if its time plus this (µs) is at or before m
+	leeway    leeway
 	side      [2]joinSide
 	timeIsKey bool      // an event time is one of the equality keys
 	residual  expr.Expr // the part of the condition that reads both sides
@@ -82,7 +83,7 @@ func (b *builder) streamJoin(n *plan.Join, next operator) (flow, error) {
 			"a join of two streams needs an equality; without one every row would be compared with every row")
 	}
 
-	op := &streamJoinOp{p: b.p, node: n, next: next}
+	op := &streamJoinOp{p: b.p, node: n, next: next, leeway: newLeeway(n.Lenient)}
 	left := newKeys(b.p, n.LeftKeys)
 	right := newKeys(b.p, n.RightKeys)
 	right.table = left.table
@@ -151,6 +152,7 @@ func (o *streamJoinOp) track(b *builder) {
 	for i := range o.side {
 		s := &o.side[i]
 		s.timers = o.progress.newTimers(&s.store.deadlines, func() int { return b.p.maxHeldRows()/2 + 1 }, s.keyOf)
+		s.timers.upTo = o.leeway.upTo
 	}
 }
 
@@ -310,7 +312,7 @@ func (s *joinSide) push(c *chunk) {
 	sel := o.p.dropFailed(&s.ctx, c, c.sel, &s.bad)
 	sel = dropDeleted(c, sel, &s.late)
 	if s.time >= 0 && o.m != nil {
-		sel = o.progress.dropLate(c, s.keys, c.b.Cols[s.time], sel, o.grace, &s.late)
+		sel = o.progress.dropLate(c, s.keys, c.b.Cols[s.time], sel, o.grace+o.leeway.micros, &s.late)
 	}
 	// The steps below need an explicit selection, and nil stands for all rows.
 	if sel == nil {
@@ -581,11 +583,21 @@ func (o *streamJoinOp) wants() bool {
 }
 
 func (o *streamJoinOp) endPass() {
-	if o.m != nil && o.m.evict != noMark {
+	if o.m == nil || o.m.evict == noMark {
+		return
+	}
+
+	for again := true; again; again = o.isCrowded() && o.leeway.shrink(o.progress) {
 		for i := range o.side {
 			o.evict(&o.side[i], o.m.evict)
 		}
 	}
+}
+
+// isCrowded reports whether the stored rows take more than half of max_keys or of max_state_bytes.
+func (o *streamJoinOp) isCrowded() bool {
+	l, r := o.side[0].store, o.side[1].store
+	return l.live+r.live > int64(o.p.maxHeldKeys()) || l.liveBytes()+r.liveBytes() > o.p.opt.MaxStateBytes/2
 }
 
 // evict removes the rows that can no longer find a match. On an outer side, it emits those that never had one.
@@ -650,6 +662,7 @@ func (o *streamJoinOp) size() (keys, bytes int64) {
 }
 
 func (o *streamJoinOp) saveOrLoad(f *fields) {
+	o.leeway.saveOrLoad(f)
 	f.table(o.side[0].keys.table)
 	for i := range o.side {
 		s := &o.side[i]

@@ -174,7 +174,7 @@ func (o *overRows) forget(g int32) {
 }
 
 func (o *overRows) size() (keys, bytes int64) {
-	bytes = int64(o.keys.table.Bytes()) + o.waiting.live*int64(48+12*len(o.waiting.rows.Cols)) + o.waiting.text
+	bytes = int64(o.keys.table.Bytes()) + o.waiting.liveBytes()
 	for i := range o.calls {
 		bytes += o.calls[i].pastBytes
 	}
