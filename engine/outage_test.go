@@ -7,6 +7,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/internal/feature"
 )
 
 const keyedDoors = "CREATE STREAM door (time TIMESTAMP, bus STRING, route STRING, n BIGINT) OPTIONS (key 'bus')"
@@ -71,6 +72,72 @@ func TestUnmatchedRowsWithANullKeyFollowTheirDevice(t *testing.T) {
 
 	if got := fmt.Sprint(sums); got != "[1 2 3 4]" {
 		t.Errorf("the running sums are %s, want [1 2 3 4]", got)
+	}
+}
+
+// runningSumsAfterOutage sends a reading of two buses every ten minutes. Bus b pauses for two hours from step 12 on, and its
+// agent is offline from step 3 until the last of so many steps. It returns the sums of b, and the number of late rows.
+func runningSumsAfterOutage(t *testing.T, clause string, level int, steps int64) (sums []int64, late int) {
+	const base, step = 1_700_000_000 * second, 600 * second
+	opt := engine.DefaultOptions()
+	opt.Level = level
+	e := newEngine(t, opt, keyedDoors, "CREATE STREAMING TABLE q OPTIONS (state_ttl '1 hour') AS "+
+		"SELECT bus, sum(n) OVER (PARTITION BY bus ORDER BY time) AS n FROM STREAM door "+clause)
+
+	sent := map[string]int64{} // the number of steps that each agent has delivered
+	for i := range steps {
+		now := base + i*step
+		in := &engine.Input{Index: uint64(i + 1), Time: now,
+			Certified: []engine.Certified{{Stream: "door", LowWater: now + second, AgentsComplete: 2, AgentsExpected: 2}}}
+		for _, bus := range []string{"a", "b"} {
+			if bus == "b" && i >= 3 && i < steps-1 {
+				in.Certified[0].Behind = []engine.Behind{{Agent: bus, Low: base + 2*step + second}}
+				continue
+			}
+
+			rows := column.NewBatch(e.Schema("door"), 0)
+			for ; sent[bus] <= i; sent[bus]++ {
+				if at := sent[bus]; bus == "a" || at < 12 || at >= 24 {
+					rows.AppendRow(column.I64(base+at*step), column.Str(bus), column.NullDatum, column.I64(1))
+				}
+			}
+			origin := engine.Origin{Agent: bus, Seq: in.Index}
+			in.Batches = append(in.Batches, engine.StreamBatch{Stream: "door", Rows: rows, Origin: origin})
+			in.Frontiers = append(in.Frontiers, engine.Frontier{Stream: "door", Agent: bus, Low: now + second})
+		}
+
+		out := apply(t, e, in)
+		for _, c := range out.Changes {
+			for r := range c.Rows.Len {
+				if c.Table == "q" && c.Rows.Cols[0].Datum(r).S == "b" {
+					sums = append(sums, c.Rows.Cols[1].I64[r])
+				}
+			}
+		}
+		late += len(out.Late)
+		if i%20 == 15 {
+			e = throughSnapshot(t, e, opt)
+		}
+	}
+	return sums, late
+}
+
+func TestAPartitionEndsWithAPauseAndNotWithAnOutage(t *testing.T) {
+	for _, clause := range []string{"", "WATERMARK time DELAY OF INTERVAL 0 SECONDS"} {
+		sums, late := runningSumsAfterOutage(t, clause, engine.Level, 27)
+		if got := fmt.Sprint(sums); got != "[1 2 3 4 5 6 7 8 9 10 11 12 1 2 3]" || late > 0 {
+			t.Errorf("%q: the sums are %s, and %d rows are late", clause, got, late)
+		}
+
+		// After more than a day, the partition is gone. Its rows must be reported, so that they are repaired.
+		if _, late := runningSumsAfterOutage(t, clause, engine.Level, 200); late == 0 {
+			t.Errorf("%q: no row is late after a long outage", clause)
+		}
+
+		sums, _ = runningSumsAfterOutage(t, clause, feature.PausedPartitions.Level()-1, 27)
+		if got := fmt.Sprint(sums); got != "[1 2 3 1 2 3 4 5 6 7 8 9 10 11 12]" {
+			t.Errorf("%q: the sums at the former level are %s", clause, got)
+		}
 	}
 }
 

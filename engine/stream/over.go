@@ -129,13 +129,21 @@ func (o *overOp) push(c *chunk) {
 		}
 	}
 
-	// The first row of a partition is late only if its period has already been forgotten.
-	late := func(r int, g int32, when int64) bool {
-		x := &o.parts[g]
-		if x.rows > 0 {
-			return o.p.overtaken(when, x.last)
+	// The first row of a partition is late only if its period, or the rows before it, may have been forgotten.
+	tooOld := o.outlivedUpTo()
+	late := func(r int, g int32, when int64) string {
+		switch x := &o.parts[g]; {
+		case x.rows > 0:
+			return overtakenIf(o.p.overtaken(when, x.last))
+		case ends != nil:
+			return overtakenIf(!ends.IsNull(r) && ends.I64[r] <= o.lastForgotten(o.m.late))
+		case isTime(when) && when <= tooOld:
+			// Without an age, the key of the empty partition would never be removed.
+			o.views.before(g)
+			o.ages.saw(g, when)
+			return "older than state_ttl"
 		}
-		return ends != nil && !ends.IsNull(r) && ends.I64[r] <= o.lastForgotten(o.m.late)
+		return ""
 	}
 
 	// Below feature level 3, record who sent each row. Consecutive rows mostly come from one agent.
@@ -246,6 +254,7 @@ func (o *overOp) compute() {
 				break
 			}
 		}
+		o.restartAfterPause(gid(first), o.due[first].At)
 		o.watchPeers(gid(first), o.due[first].At, o.order[from:to])
 		if ends != nil && !ends.IsNull(int(first)) {
 			o.ages.saw(gid(first), ends.I64[first])
@@ -332,21 +341,64 @@ func (o *overOp) expire() {
 		return
 	}
 
-	mark -= o.ttl
-	if o.period != nil {
-		mark = o.lastForgotten(o.m.evict)
+	switch {
+	case o.period != nil:
+		o.expireUpTo(o.lastForgotten(o.m.evict))
+	case o.outlastsOutages():
+		o.expireUpTo(min(mark, o.progress.ofAgent(slowestAgent, mark, afterEntry)) - o.ttl)
+		if o.keys.table.Live() > o.p.maxHeldKeys() {
+			o.p.count.HeldEvict += uint64(o.expireUpTo(mark - o.ttl))
+		}
+	default:
+		o.expireUpTo(mark - o.ttl)
 	}
-	for _, g := range o.ages.expire(mark) {
-		o.forget(g)
-		o.accViews.beforeOne(g)
-		o.parts[g] = overPart{}
-		clearAccs(o.accs, g)
+}
+
+// expireUpTo forgets the partitions whose age is at or before a time, and returns their number.
+func (o *overOp) expireUpTo(age int64) int {
+	gone := o.ages.expire(age)
+	for _, g := range gone {
+		o.restart(g)
 		o.ages.forget(g)
-		o.p.count.Expired++
 		if o.waiting.first(g) == 0 {
 			o.keys.table.Remove(g)
 		}
 	}
+	return len(gone)
+}
+
+// restart forgets the rows that partition g has computed.
+func (o *overOp) restart(g int32) {
+	o.forget(g)
+	o.accViews.beforeOne(g)
+	o.parts[g] = overPart{}
+	clearAccs(o.accs, g)
+	o.p.count.Expired++
+}
+
+// endsWithPauses reports whether a partition ends where its rows pause for longer than state_ttl. The results then do not
+// depend on when the partition is forgotten, provided that it is not too early.
+func (o *overOp) endsWithPauses() bool {
+	return o.ttl > 0 && o.period == nil && o.p.features().Has(feature.PausedPartitions)
+}
+
+// restartAfterPause starts partition g again if a pause precedes its next row, which has the time when.
+func (o *overOp) restartAfterPause(g int32, when int64) {
+	if part := &o.parts[g]; part.rows > 0 && o.endsWithPauses() && when > part.last+o.ttl {
+		o.restart(g)
+	}
+}
+
+// outlastsOutages reports whether partitions are kept for the agents that are behind, as far as the horizon.
+func (o *overOp) outlastsOutages() bool { return o.endsWithPauses() && o.progress.active() }
+
+// outlivedUpTo returns the time up to which partitions are forgotten even if their agent is offline, or noMark.
+func (o *overOp) outlivedUpTo() int64 {
+	mark := o.p.ttlMark()
+	if !isTime(mark) || !o.outlastsOutages() {
+		return noMark
+	}
+	return o.progress.floor(mark, beforeEntry) - o.ttl
 }
 
 func (o *overOp) size() (keys, bytes int64) {

@@ -90,12 +90,12 @@ func (b *builder) overAhead(n *plan.Analytic, next operator) (flow, error) {
 func (o *aheadOp) ttl() int64 { return cmp.Or(o.p.opt.Table.StateTTL, waitAhead) }
 
 func (o *aheadOp) push(c *chunk) {
-	late := func(r int, g int32, when int64) bool {
+	late := func(r int, g int32, when int64) string {
 		if !o.period {
 			o.noteArrival(g, when)
-			return o.p.overtaken(when, o.last[g])
+			return overtakenIf(o.p.overtaken(when, o.last[g]))
 		}
-		return o.m.late != noMark && when <= o.dueUpTo(o.progress.lateMark(c, o.keys.cols, r))
+		return overtakenIf(o.m.late != noMark && when <= o.dueUpTo(o.progress.lateMark(c, o.keys.cols, r)))
 	}
 	added := func(_ int, slot int32, _ bool) {
 		o.queued = grown(o.queued, o.waiting.rows.Len)

@@ -65,9 +65,10 @@ func (o *overRows) track(b *builder, upTo func(mark int64) int64) {
 // push, which it calls again for the parts of a chunk that is too large. full is the message for exceeding
 // max_state_bytes.
 //
-// It calls begin once the partitions exist, late for each row, and added for each row that it has stored.
+// It calls begin once the partitions exist, late for each row, and added for each row that it has stored. late returns
+// why the row is late, or "".
 func (o *overRows) accept(c *chunk, push func(*chunk), full string, begin func(sel []int32),
-	late func(r int, g int32, when int64) bool, added func(r int, slot int32, agent bool)) {
+	late func(r int, g int32, when int64) string, added func(r int, slot int32, agent bool)) {
 	o.ctx.Reset()
 	t := o.time.Eval(&o.ctx, c.b, c.sel)
 	o.keys.eval(&o.ctx, c.b, c.sel)
@@ -89,8 +90,8 @@ func (o *overRows) accept(c *chunk, push func(*chunk), full string, begin func(s
 	for i, g := range gids {
 		r := int(rowAt(sel, i))
 		when := timeOf(t, r)
-		if late(r, g, when) {
-			o.p.reportLate(c, r, "OVER has emitted a later row of its partition")
+		if why := late(r, g, when); why != "" {
+			o.p.reportLate(c, r, why)
 			continue
 		}
 		slot := o.waiting.reserve(r, c.id(o.p, r), g, agent, when)
@@ -99,6 +100,14 @@ func (o *overRows) accept(c *chunk, push func(*chunk), full string, begin func(s
 	}
 
 	o.waiting.fill(c.b)
+}
+
+// overtakenIf returns the reason for a row that is behind its partition, or "" if it is not.
+func overtakenIf(behind bool) string {
+	if !behind {
+		return ""
+	}
+	return "OVER has emitted a later row of its partition"
 }
 
 // timeOf returns the time in row r of t. NULL sorts before all times.

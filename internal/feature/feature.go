@@ -383,6 +383,8 @@ const (
 	ClockedJoins
 	// ImpliedWatermarks gives a WATERMARK to a table that groups by periods and has none.
 	ImpliedWatermarks
+	// PausedPartitions starts a partition of OVER again after a pause of state_ttl in its readings, and not after an outage.
+	PausedPartitions
 	// LateFeeds reports no lag for an agent that advances under two minutes behind, even without clock: keep.
 	LateFeeds
 	// DefaultRepairs repairs every table that has missed late readings, unless its rows are declared closed.
