@@ -282,6 +282,28 @@ func TestPeriodsOverDedupAndJoinsCloseWithoutAWatermark(t *testing.T) {
 	}
 }
 
+func TestPartitionsThatNeverEndAreReported(t *testing.T) {
+	const watermark = "WATERMARK time DELAY OF INTERVAL 1 SECOND "
+	const top = "QUALIFY row_number() OVER (PARTITION BY house, date(time) ORDER BY kwh DESC) <= 3"
+	const sum = "SELECT sum(kwh) OVER (PARTITION BY house, %s ORDER BY time) AS kwh FROM STREAM s"
+	for query, warns := range map[string]bool{
+		"SELECT * FROM STREAM s " + top:             true,
+		"SELECT * FROM STREAM s " + watermark + top: false,
+		fmt.Sprintf(sum, "date(time)"):              true,
+		fmt.Sprintf(sum, "window(time, '1 hour')"):  true,
+		fmt.Sprintf(sum, "hour(time)"):              false,
+		fmt.Sprintf(sum, "meter"):                   false,
+	} {
+		planned, err := steps(newMeterSite(t, "", nil).Engine, "CREATE STREAMING TABLE x AS "+query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if warning := planned[0].Warning; strings.Contains(warning, "kept for ever") != warns {
+			t.Errorf("%s: the warning is %q", query, warning)
+		}
+	}
+}
+
 // The second branch has a time that no watermark bounds, so any window can still get rows.
 func TestWindowsOfAnUnboundedTimeStayOpen(t *testing.T) {
 	s := newMeterSite(t, "CREATE STREAMING TABLE x AS SELECT sum(kwh) AS kwh FROM (SELECT time, kwh FROM STREAM s "+

@@ -87,8 +87,8 @@ func revisedText(s *Scan, by Node, once bool) string {
 	return fmt.Sprintf("each row of %s counts once, with its newest values: late readings that revise it correct this result, too", table)
 }
 
-// KeptForEver returns a warning if a query groups by time but never closes the groups, so that its state grows without
-// limit. Otherwise it returns "". ttl is the state_ttl in µs.
+// KeptForEver returns a warning if a query groups or partitions by time but never closes the periods, so that its state
+// grows without limit. Otherwise it returns "". ttl is the state_ttl in µs.
 func KeptForEver(root Node, ttl int64) string {
 	if ttl > 0 {
 		return ""
@@ -118,7 +118,29 @@ func KeptForEver(root Node, ttl int64) string {
 				"window(time, '1 hour'), with WATERMARK"
 		}
 	}
+
+	if Any(root, keepsPartitions) {
+		return "its partitions are kept for ever, because the query has no WATERMARK; " +
+			"write FROM STREAM name WATERMARK time DELAY OF INTERVAL 10 SECONDS, or set state_ttl"
+	}
 	return ""
+}
+
+// keepsPartitions reports whether n is an OVER that is partitioned by a period, and has no WATERMARK to end it.
+func keepsPartitions(n Node) bool {
+	over, ok := n.(*Analytic)
+	if !ok || !IsStreaming(over) || Has[*Watermark](over) || Changing(over.Input) || over.LooksAhead() {
+		return false
+	}
+
+	return slices.ContainsFunc(over.Partition, func(key expr.Expr) bool {
+		made := overScanTime(over.Input, key)
+		if made == nil {
+			return IsWindow(key.Type())
+		}
+		_, ends := expr.Earliest(made)
+		return ends
+	})
 }
 
 // overScanTime rewrites an expression over the output of n as one over the event time of a scan. It returns nil if the
