@@ -53,6 +53,10 @@ func (c *Catalog) assessOutage(r *Relation, pipe *stream.Pipeline, features feat
 	if pipe.AssumesOneAgent() {
 		r.Outage = "a network outage can change the rows of a partition that several agents send; " +
 			"to prevent that, partition by the whole of the stream's OPTIONS (key '…')"
+		if features.Has(feature.DefaultRepairs) {
+			r.Outage = "after a network outage, the rows of a partition that several agents send are incomplete until they " +
+				"are repaired; to prevent that, partition by the whole of the stream's OPTIONS (key '…')"
+		}
 	}
 	return ""
 }
