@@ -141,6 +141,26 @@ func TestAPartitionEndsWithAPauseAndNotWithAnOutage(t *testing.T) {
 	}
 }
 
+func TestAReadingOfAnExpiredPartitionIsLate(t *testing.T) {
+	const base, hour = 1_700_000_000 * second, 3600 * second
+	e := newEngine(t, engine.DefaultOptions(), keyedDoors, "CREATE STREAMING TABLE q OPTIONS (state_ttl '1 hour') AS "+
+		"SELECT sum(n) OVER (PARTITION BY bus ORDER BY time) AS n FROM STREAM door")
+
+	for i, at := range []int64{base, base + second} {
+		rows := column.NewBatch(e.Schema("door"), 1)
+		rows.AppendRow(column.I64(at), column.Str("a"), column.NullDatum, column.I64(1))
+		origin := engine.Origin{Agent: "a", Seq: uint64(i + 1)}
+		now := base + 3*hour + int64(i)
+		out := apply(t, e, &engine.Input{Index: origin.Seq, Time: now,
+			Batches:   []engine.StreamBatch{{Stream: "door", Rows: rows, Origin: origin}},
+			Certified: []engine.Certified{{Stream: "door", LowWater: now, AgentsComplete: 1, AgentsExpected: 1}},
+			Frontiers: []engine.Frontier{{Stream: "door", Agent: "a", Low: now}}})
+		if len(out.Late) != i {
+			t.Errorf("reading %d: %d rows are late", i, len(out.Late))
+		}
+	}
+}
+
 // BenchmarkPerDeviceWatermarks applies one reading per entry. Its cost should not depend on the number of agents.
 func BenchmarkPerDeviceWatermarks(b *testing.B) {
 	for _, agents := range []int{20, 2000} {

@@ -69,8 +69,9 @@ func TestOverWithoutWatermark(t *testing.T) {
 	}{
 		{[]busRow{at(2, "a", 3), at(1, "a", 2), at(1, "b", 9)}, "a,2,-1 b,9,-1 a,3,2", 0},
 		{[]busRow{at(1, "a", 5), at(3, "a", 4), at(2, "b", 8)}, "b,8,9 a,4,3", 1},
-		{[]busRow{at(100, "b", 7)}, "b,7,8", 0},
+		{[]busRow{at(62, "b", 7)}, "b,7,8", 0},
 		{[]busRow{at(101, "a", 1)}, "a,1,-1", 0}, // forgotten after a minute
+		{[]busRow{at(200, "a", 6)}, "a,6,-1", 0}, // also if no other reading has advanced the time
 	} {
 		out := apply(t, e, busInput(uint64(i+1), int64(i+1), c.rows...))
 		var got []string

@@ -130,7 +130,7 @@ func (o *overOp) push(c *chunk) {
 	}
 
 	// The first row of a partition is late only if its period, or the rows before it, may have been forgotten.
-	tooOld := o.outlivedUpTo()
+	tooOld := o.outlivedUpTo(beforeEntry)
 	late := func(r int, g int32, when int64) string {
 		switch x := &o.parts[g]; {
 		case x.rows > 0:
@@ -345,7 +345,7 @@ func (o *overOp) expire() {
 	case o.period != nil:
 		o.expireUpTo(o.lastForgotten(o.m.evict))
 	case o.outlastsOutages():
-		o.expireUpTo(min(mark, o.progress.ofAgent(slowestAgent, mark, afterEntry)) - o.ttl)
+		o.expireUpTo(o.outlivedUpTo(afterEntry))
 		if o.keys.table.Live() > o.p.maxHeldKeys() {
 			o.p.count.HeldEvict += uint64(o.expireUpTo(mark - o.ttl))
 		}
@@ -384,7 +384,7 @@ func (o *overOp) endsWithPauses() bool {
 
 // restartAfterPause starts partition g again if a pause precedes its next row, which has the time when.
 func (o *overOp) restartAfterPause(g int32, when int64) {
-	if part := &o.parts[g]; part.rows > 0 && o.endsWithPauses() && when > part.last+o.ttl {
+	if part := &o.parts[g]; part.rows > 0 && when > part.last+o.ttl && o.endsWithPauses() {
 		o.restart(g)
 	}
 }
@@ -392,13 +392,13 @@ func (o *overOp) restartAfterPause(g int32, when int64) {
 // outlastsOutages reports whether partitions are kept for the agents that are behind, as far as the horizon.
 func (o *overOp) outlastsOutages() bool { return o.endsWithPauses() && o.progress.active() }
 
-// outlivedUpTo returns the time up to which partitions are forgotten even if their agent is offline, or noMark.
-func (o *overOp) outlivedUpTo() int64 {
+// outlivedUpTo returns the time that the slowest agent has passed by state_ttl, or noMark unless outlastsOutages.
+func (o *overOp) outlivedUpTo(when phase) int64 {
 	mark := o.p.ttlMark()
 	if !isTime(mark) || !o.outlastsOutages() {
 		return noMark
 	}
-	return o.progress.floor(mark, beforeEntry) - o.ttl
+	return min(mark, o.progress.ofAgent(slowestAgent, mark, when)) - o.ttl
 }
 
 func (o *overOp) size() (keys, bytes int64) {
