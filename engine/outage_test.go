@@ -141,10 +141,13 @@ func TestAPartitionEndsWithAPauseAndNotWithAnOutage(t *testing.T) {
 	}
 }
 
+// The first reading is on time, although it reaches the second OVER when the watermark is hours past it.
 func TestAReadingOfAnExpiredPartitionIsLate(t *testing.T) {
 	const base, hour = 1_700_000_000 * second, 3600 * second
 	e := newEngine(t, engine.DefaultOptions(), keyedDoors, "CREATE STREAMING TABLE q OPTIONS (state_ttl '1 hour') AS "+
-		"SELECT sum(n) OVER (PARTITION BY bus ORDER BY time) AS n FROM STREAM door")
+		"SELECT min(n) OVER (PARTITION BY bus ORDER BY time) AS n "+
+		"FROM (SELECT time, bus, sum(n) OVER (PARTITION BY bus ORDER BY time) AS n "+
+		"FROM STREAM door WATERMARK time DELAY OF INTERVAL 1 SECOND)")
 
 	for i, at := range []int64{base, base + second} {
 		rows := column.NewBatch(e.Schema("door"), 1)

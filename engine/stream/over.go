@@ -129,8 +129,13 @@ func (o *overOp) push(c *chunk) {
 		}
 	}
 
+	// Only a reading can be too old. A row that another operator has held back comes after the watermark has moved on.
+	tooOld := int64(noMark)
+	if c.src != nil && c.src.Origin.Agent != "" {
+		tooOld = o.outlivedUpTo(beforeEntry)
+	}
+
 	// The first row of a partition is late only if its period, or the rows before it, may have been forgotten.
-	tooOld := o.outlivedUpTo(beforeEntry)
 	late := func(r int, g int32, when int64) string {
 		switch x := &o.parts[g]; {
 		case x.rows > 0:
