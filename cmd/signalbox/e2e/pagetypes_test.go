@@ -146,6 +146,13 @@ func TestPagePanelTypes(t *testing.T) {
 			}
 		}
 	})
+	t.Run("an axis without room", func(t *testing.T) {
+		const hour = `import('./ticks.js').then((m) => m.timeTicks(0, 3600e3, -1,
+			{ text: (ms) => new Date(ms).toISOString().slice(0, 19).replace('T', ' '), showing: (ms) => ms }).length)`
+		if ticks := evaluate[int](t, b, hour); ticks != 2 {
+			t.Errorf("an hour has %d ticks", ticks)
+		}
+	})
 
 	for _, width := range []int64{desktop, phone} {
 		b.do(t, chromedp.EmulateViewport(width, 800))

@@ -20,7 +20,7 @@ const steps = [1, 2, 5, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800,
 
 /** @type {(start: number, end: number, most: number, axis: Clock) => {at: number, text: string}[]} */
 export function timeTicks(start, end, most, axis) {
-  const rough = (end - start) / 1000 / most;
+  const rough = (end - start) / 1000 / Math.max(1, most); // most is negative if a chart is narrower than its margins
   const step = 1000 * (steps.find((s) => s >= rough) ?? Math.ceil(rough / DAY) * DAY);
   /** @param {number} ms */
   const wallClock = (ms) => Date.parse(axis.text(ms).replace(' ', 'T') + 'Z');
