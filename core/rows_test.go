@@ -76,7 +76,11 @@ func TestPeopleEditRowsAtAFollower(t *testing.T) {
 		{"north", f7 + `"delete": true, "overwrite": true`, "403", "needs operate"},
 		{"ann from http://other.example", f7 + `"delete": true, "overwrite": true`, "403", "another site"},
 	} {
-		got := send(step[0], api.RowsPath, "{"+step[1]+"}")
+		var got string
+		c.poll("an answer", func() bool { // on a busy machine another node may come to lead
+			got = send(step[0], api.RowsPath, "{"+step[1]+"}")
+			return !strings.HasPrefix(got, "503") && !strings.HasPrefix(got, "504")
+		})
 		if !strings.HasPrefix(got, step[2]) || !strings.Contains(got, step[3]) {
 			t.Errorf("%q: %s", step, got)
 		}
