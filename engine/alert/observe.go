@@ -131,7 +131,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		first := i
 		if skipsRuns {
 			for end := o.endOfQuietRun(r, k, i); i < end; i++ {
-				r.trace(k, o.rows.value, i, o.rows.time.I64[i], true)
+				r.trace(k, o.rows.value.Column, i, o.rows.time.I64[i], true)
 			}
 		}
 
@@ -184,7 +184,7 @@ func (o *observer) observe(a instance, i int) {
 	if in.corrected && o.Agent != nil && agent != 0 { // Otherwise it is the row of a window, which is always old.
 		r.set.stats.Behind++
 	}
-	r.trace(a.k, o.rows.value, i, in.measured, !o.Replayed)
+	r.trace(a.k, o.rows.value.Column, i, in.measured, !o.Replayed)
 	x.at = in.at
 	if o.Tracking.Holders {
 		o.backlogAgent = in.delayedBy

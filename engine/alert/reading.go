@@ -14,8 +14,8 @@ type ruleColumns struct {
 	by            []*column.Column
 	time          *column.Column
 	cond, resolve *column.Column
-	value, limit  *column.Column
-	extra         []*column.Column
+	value, limit  textColumn
+	extra         []textColumn
 }
 
 func columnOf(b *column.Batch, name string) *column.Column {
@@ -30,13 +30,14 @@ func columnOf(b *column.Batch, name string) *column.Column {
 // columns finds the rule's columns in a batch, which must come from the query of Select.
 func (r *ruleState) columns(b *column.Batch) ruleColumns {
 	find := func(name string) *column.Column { return columnOf(b, name) }
+	shown := func(name string) textColumn { return textColumn{Column: find(name), buf: &r.set.buf} }
 	v := ruleColumns{time: find(TimeColumn), cond: find(CondColumn), resolve: find(ResolveColumn),
-		value: find(ValueColumn), limit: find(limitColumn)}
+		value: shown(ValueColumn), limit: shown(limitColumn)}
 	for _, name := range r.def.by {
 		v.by = append(v.by, find(name))
 	}
 	for _, name := range r.def.extra {
-		v.extra = append(v.extra, find(name))
+		v.extra = append(v.extra, shown(name))
 	}
 	return v
 }
@@ -99,7 +100,7 @@ func (x *reading) measure(e *Extremes) {
 	if x.stored != nil {
 		e.add(x.stored.extremes.Min, x.stored.extremes.Known)
 	} else {
-		e.add(numberAt(x.rows.value, x.row))
+		e.add(numberAt(x.rows.value.Column, x.row))
 	}
 }
 
@@ -108,7 +109,7 @@ func (x *reading) value(old string) string {
 	if x.stored != nil {
 		return cmp.Or(x.stored.value, old)
 	}
-	return textOrOld(old, x.rows.value, x.row)
+	return x.rows.value.textOr(old, x.row)
 }
 
 // keepTexts copies the value, limit and extra columns of a reading to tx. A NULL leaves the previous text in place, as
@@ -118,7 +119,7 @@ func (x *reading) keepTexts(tx *texts) {
 	if x.stored != nil {
 		tx.limit = cmp.Or(x.stored.limit, tx.limit)
 	} else {
-		tx.limit = textOrOld(tx.limit, x.rows.limit, x.row)
+		tx.limit = x.rows.limit.textOr(tx.limit, x.row)
 	}
 	x.keepExtra(tx)
 }
@@ -132,7 +133,7 @@ func (x *reading) keepExtra(tx *texts) {
 		return
 	}
 	for j := range tx.resize(len(x.rows.extra)) {
-		tx.extra[j] = textOrOld(tx.extra[j], x.rows.extra[j], x.row)
+		tx.extra[j] = x.rows.extra[j].textOr(tx.extra[j], x.row)
 	}
 }
 
@@ -144,14 +145,33 @@ func (t *texts) resize(n int) []string {
 	return t.extra
 }
 
-// textOrOld returns row i as text, or old if the row is NULL. It also returns old if the text is equal, which saves a
-// copy.
-func textOrOld(old string, c *column.Column, i int) string {
+// textColumn is a column whose values an alert shows. It remembers the last text that it has made, because the journal
+// and the live alert both ask for each reading, and because a limit or a name rarely changes from row to row.
+type textColumn struct {
+	*column.Column
+	buf  *[]byte // scratch space
+	next int     // one more than the row of text, or 0
+	text string
+}
+
+// textOr returns row i as text, or old if the row is NULL.
+func (c *textColumn) textOr(old string, i int) string {
 	if c.IsNull(i) {
 		return old
 	}
-	if s := text.Of(c.Type, c.Datum(i)); s != old {
-		return strings.Clone(clip(s))
+	if c.next == i+1 {
+		return c.text
 	}
-	return old
+
+	c.next = i + 1
+	*c.buf = text.Append((*c.buf)[:0], c.Type, c.Datum(i))
+	switch made := *c.buf; {
+	case string(made) == old:
+		c.text = old
+	case len(made) > MaxTextBytes:
+		c.text = strings.Clone(clip(string(made)))
+	case string(made) != c.text:
+		c.text = string(made)
+	}
+	return c.text
 }

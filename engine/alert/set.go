@@ -59,7 +59,7 @@ type Set struct {
 	out       []Transition // collects the transitions of the current call
 	url       string       // see SetExternalURL
 	keptBytes int          // size in bytes of the kept readings of all rules
-	buf       []byte       // scratch space for encoding a reading
+	buf       []byte       // scratch space for encoding a reading or a value
 
 	watched map[string]int64 // when each agent first connected; see Watch
 

@@ -16,7 +16,7 @@ func (a instance) updateSilentValue() {
 	for i := range rows.Len {
 		if r.lookup(&v, i) == a.k {
 			tx := a.texts()
-			tx.value = textOrOld(tx.value, v.value, i)
+			tx.value = v.value.textOr(tx.value, i)
 			tx.latest = ""
 		}
 	}
