@@ -1,7 +1,9 @@
 package fsm_test
 
 import (
+	"cmp"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -170,6 +172,48 @@ max_by(n - 100, time) FILTER (WHERE n >= 100) AS w FROM STREAM door GROUP BY bus
 		w.pass(3)
 		if w.fired != want {
 			t.Errorf("v became %d: %+v", inTunnel, w.transitions)
+		}
+	}
+}
+
+// A bus enters further tunnels before it has delivered the backlog of the first. A count below 100 sets v, and any other
+// sets w. The episodes must be those of a bus without tunnels, and people must not hear of any other.
+func TestLatestValuesThroughSeveralTunnels(t *testing.T) {
+	const channels = `CREATE STREAMING TABLE t AS SELECT bus, max(time) AS time, max_by(n, time) FILTER (WHERE n < 100) AS v,
+max_by(n - 100, time) FILTER (WHERE n >= 100) AS w FROM STREAM door GROUP BY bus;`
+	drive := func(seed uint64, tunnels bool) *network {
+		r := rand.New(rand.NewPCG(seed, 0))
+		w := sourceNetwork(t, engine.Level, channels, "from: t, expr: v > w, value: v, offline: wait")
+		l := w.links[0]
+		w.read(l, 109)
+		w.read(l, 0)
+
+		l.capacity = 0
+		for leg := range 6 {
+			l.down = tunnels && leg%2 == 0
+			for range 1 + r.IntN(2) {
+				w.read(l, 100*r.Int64N(2)+r.Int64N(10))
+			}
+			w.pass([]int{35, 2}[leg%2])
+		}
+
+		l.capacity = []int{1, 1000}[r.IntN(2)]
+		w.pass(20)
+		return w
+	}
+
+	for seed := range uint64(40) {
+		got, want := drive(seed, true).outcomes()["Highb0"], drive(seed, false).outcomes()["Highb0"]
+		got, want = cmp.Or(got, &outcome{}), cmp.Or(want, &outcome{})
+		sortFirings(want.episodes)
+		if problem := got.differsFrom(want.episodes, generatedRule{}, tunnels); problem != "" {
+			t.Errorf("seed %d: %s", seed, problem)
+		}
+
+		for _, told := range got.told {
+			if !slices.ContainsFunc(want.episodes, func(e firing) bool { return e.start <= told.start && told.start <= e.end }) {
+				t.Errorf("seed %d: people were told of %v, but the episodes are %v", seed, told, want.episodes)
+			}
 		}
 	}
 }

@@ -44,6 +44,25 @@ func (r *Runner) Prepare() {
 		rule := slices.IndexFunc(l.views, func(v *latest.View) bool { return v != nil && v.Table == table })
 		return rule >= 0 && (r.behind(rule, agent) || r.owes(rule, agent, since))
 	})
+
+	for i, v := range l.views {
+		if v != nil && r.entry.NewSecond {
+			l.lanes.Interrupt(v.Table, func() map[string]bool { return r.offlineAgents(i) })
+		}
+	}
+}
+
+// offlineAgents returns the agents of a rule's streams that are offline.
+func (r *Runner) offlineAgents(rule int) map[string]bool {
+	offline := map[string]bool{}
+	for _, s := range r.sources(rule).streams {
+		for _, b := range s.Frontiers().Behind {
+			if b.Reason == stream.ReasonOffline {
+				offline[b.Agent] = true
+			}
+		}
+	}
+	return offline
 }
 
 // releaseVersions completes the versions that have waited for a backlog. It must run after the tables of an entry.

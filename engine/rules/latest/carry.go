@@ -8,6 +8,7 @@ import (
 	"signalbox/engine/column/codec"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // A column with a FILTER, such as max_by(value, time) FILTER (WHERE channel = 'temp'), keeps its value through readings
@@ -38,6 +39,7 @@ type laneValues struct {
 	overtaken bool   // a live reading has overtaken the backlog
 	fresh     uint64 // the columns that such readings have set; see Recorder.sets
 	withheld  []withheldVersion
+	stretches
 }
 
 // Expire begins an entry. It drops the keys of the agents that have caught up, unless they withhold a version.
@@ -135,15 +137,24 @@ func (r *Recorder) carry(in *stream.Tapped, rows, before []int32, v *Versions) (
 			v.stale[i] = r.noteLive(key, r.times(in).I64[row], r.sets(in, row))
 		}
 
-		// A value comes from the row itself, or else from the key's previous row, from its lane, or from the table.
+		if key != "" && v.Backlog && r.Lanes.byKey[key].passes(r.times(in).I64[row]) {
+			if lane == nil {
+				lane = lists.Map(out, func(c *column.Column) column.Datum { return c.Datum(int(before[i])) })
+			}
+			x := r.Lanes.byKey[key]
+			r.passStretches(&x, lane, r.times(in).I64[row])
+			r.Lanes.put(key, x)
+		}
+
+		// A value comes from the row itself, or else from its lane, from the key's previous row, or from the table.
 		for j, call := range r.filtered {
 			switch {
 			case in.Pass[call] == nil || in.Pass[call][row]:
 				out[j].Append(in.Args[call][0].Datum(int(row)))
-			case before[i] >= 0:
-				out[j].Append(out[j].Datum(int(before[i])))
 			case lane != nil:
 				out[j].Append(lane[j])
+			case before[i] >= 0:
+				out[j].Append(out[j].Datum(int(before[i])))
 			default:
 				in.Current(row, call, out[j])
 			}
@@ -177,8 +188,14 @@ func (r *Recorder) noteLive(key string, at int64, sets uint64) (stale uint64) {
 		return 0
 	}
 
+	if x.interrupted {
+		x.endStretch(r.Lanes.now)
+	}
+
 	x.overtaken = true
 	x.fresh |= sets
+	x.open.sets |= sets
+	x.open.end = max(x.open.end, at)
 	r.Lanes.put(key, x)
 	return r.allSets() &^ x.fresh
 }
@@ -240,6 +257,23 @@ func (r *Recorder) decodeLane(encoded string) (values []column.Datum) {
 		values = append(values, reader.Value(r.aggregate.Calls[call].Func.Result()))
 	}
 	return values
+}
+
+func (r *Recorder) encodeLane(values []column.Datum) string {
+	columns := r.newColumns(1)
+	for j, value := range values {
+		columns[j].Append(value)
+	}
+	return encode(columns, 0)
+}
+
+// copyColumns copies those values of a lane that have their bit in which; see Recorder.sets.
+func copyColumns(to, from []column.Datum, which uint64) {
+	for j := range to {
+		if which>>(j%64)&1 != 0 {
+			to[j] = from[j]
+		}
+	}
 }
 
 func (r *Recorder) newColumns(rows int) (out []*column.Column) {

@@ -1,6 +1,7 @@
 package latest
 
 import (
+	"math"
 	"slices"
 
 	"signalbox/engine/column"
@@ -26,6 +27,8 @@ type withheldVersion struct {
 	at     int64
 	stale  uint64 // the stale columns; see Recorder.sets
 	values string // the encoded values of Recorder.columns
+	// supplied says that values already has what the backlog has supplied for the stale columns.
+	supplied bool
 }
 
 // allSets returns the bits of all columns with a FILTER.
@@ -49,7 +52,7 @@ func (r *Recorder) withhold(v *Versions, lanes []string, times func(i int) int64
 			x.withheld = x.withheld[:n-1]
 		}
 		if v.stale[i] != 0 {
-			x.withheld = append(x.withheld, withheldVersion{times(i), v.stale[i], encode(columns, i)})
+			x.withheld = append(x.withheld, withheldVersion{at: times(i), stale: v.stale[i], values: encode(columns, i)})
 		}
 		r.Lanes.put(key, x)
 	}
@@ -71,28 +74,42 @@ func (r *Recorder) Release() {
 		x := r.Lanes.byKey[key]
 		supplied := r.decodeLane(x.backlog)
 
-		// Columns only become fresh, so the versions that lack no more than the current one come last.
+		// An incomplete backlog may still bring readings from before the ended stretches, so those stay.
 		past := 0
-		for r.Owes(x.agent, x.since) && past < len(x.withheld) && x.withheld[past].stale&x.fresh != 0 {
-			past++
+		if r.Owes(x.agent, x.since) {
+			past = x.pastVersions()
+			for _, s := range x.ended {
+				copyColumns(supplied, r.decodeLane(s.values), s.sets)
+			}
+		} else {
+			r.passStretches(&x, supplied, math.MaxInt64)
+			x.backlog = r.encodeLane(supplied)
 		}
+
 		if past < len(x.withheld) {
 			r.versions = append(r.versions, r.completed(x.agent, x.withheld[past:], supplied))
 		}
 
-		live := r.newColumns(1)
-		for j, value := range r.decodeLane(x.live) {
-			if x.fresh>>(j%64)&1 == 0 {
-				value = supplied[j]
-			}
-			live[j].Append(value)
-		}
-
-		x.live = encode(live, 0)
+		live := r.decodeLane(x.live)
+		copyColumns(live, supplied, ^x.fresh)
+		x.live = r.encodeLane(live)
 		x.fresh = allFresh
 		x.withheld = slices.Clone(x.withheld[:past])
 		r.Lanes.put(key, x)
 	}
+}
+
+// pastVersions returns how many withheld versions lack more than the current one. Within a stretch, columns only become
+// fresh, so those come first.
+func (x *laneValues) pastVersions() (n int) {
+	for ; n < len(x.withheld); n++ {
+		v := &x.withheld[n]
+		earlier := v.supplied || (len(x.ended) > 0 && v.at <= x.ended[len(x.ended)-1].end)
+		if !earlier && v.stale&x.fresh == 0 {
+			break
+		}
+	}
+	return n
 }
 
 // waitedTooLong reports whether a key has a column that is still stale, and must not wait for it any longer.
@@ -113,16 +130,24 @@ func (r *Recorder) completed(agent string, withheld []withheldVersion, supplied 
 
 	for _, version := range withheld {
 		v.stale = append(v.stale, version.stale)
-		reader := codec.NewReader([]byte(version.values), "latest values")
-		for _, c := range r.columns {
-			value := reader.Value(schema.Fields[c].Type)
-			if j := slices.Index(r.filtered, c-len(r.aggregate.Keys)); j >= 0 && version.stale>>(j%64)&1 != 0 {
-				value = supplied[j]
-			}
-			v.Rows.Cols[c].Append(value)
+		for i, value := range r.valuesOf(&version, supplied) {
+			v.Rows.Cols[r.columns[i]].Append(value)
 		}
 	}
 	return v
+}
+
+// valuesOf returns the values of a version for r.columns, with the supplied ones in its stale columns.
+func (r *Recorder) valuesOf(v *withheldVersion, supplied []column.Datum) (values []column.Datum) {
+	reader := codec.NewReader([]byte(v.values), "latest values")
+	for _, c := range r.columns {
+		value := reader.Value(r.Node.Schema().Fields[c].Type)
+		if j := slices.Index(r.filtered, c-len(r.aggregate.Keys)); j >= 0 && v.stale>>(j%64)&1 != 0 && !v.supplied {
+			value = supplied[j]
+		}
+		values = append(values, value)
+	}
+	return values
 }
 
 // Judgeable returns the versions that a rule with the given judged columns gets now. It gets a version that is stale in
@@ -151,6 +176,7 @@ func (r *Recorder) Judgeable(v *Versions, judged []int) *Versions {
 
 // withheldFields saves or loads what feature.AlertReplays adds to a lane.
 func (x *laneValues) withheldFields(f *codec.Fields) {
-	f.Pass(&x.fresh, &x.overtaken)
-	codec.List(f, &x.withheld, func(v *withheldVersion) { f.Pass(&v.at, &v.stale, &v.values) })
+	f.Pass(&x.fresh, &x.overtaken, &x.interrupted, &x.open.end, &x.open.sets)
+	codec.List(f, &x.withheld, func(v *withheldVersion) { f.Pass(&v.at, &v.stale, &v.values, &v.supplied) })
+	codec.List(f, &x.ended, func(s *stretch) { f.Pass(&s.end, &s.sets, &s.values) })
 }
