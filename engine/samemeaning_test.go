@@ -49,15 +49,19 @@ type meterReading struct {
 
 // send applies an entry with one reading of that time.
 func (s *meterSite) send(at int64, r meterReading) {
+	if out := s.offer(at, r); len(out.Late)+len(out.Rejected) > 0 {
+		s.t.Fatal(out.Late, out.Rejected)
+	}
+}
+
+// offer is like send, for a reading that may not count.
+func (s *meterSite) offer(at int64, r meterReading) *engine.Output {
 	rows := column.NewBatch(s.Schema("s"), 1)
 	rows.AppendRow(column.I64(at), column.Str("h"), column.Str(r.meter), column.Str(r.circuit), column.Str(r.tariff),
 		column.I64(r.amps), column.F64(r.kwh))
 
 	s.index++
 	out := apply(s.t, s.Engine, &engine.Input{Index: s.index, Time: at, Clock: at, Batches: []engine.StreamBatch{{Stream: "s", Rows: rows}}})
-	if len(out.Late)+len(out.Rejected) > 0 {
-		s.t.Fatal(out.Late, out.Rejected)
-	}
 	for _, c := range out.Changes {
 		if c.Table == "renamed" {
 			continue
@@ -68,6 +72,7 @@ func (s *meterSite) send(at int64, r meterReading) {
 			}
 		}
 	}
+	return out
 }
 
 func (s *meterSite) rows() string { return strings.Join(slices.Sorted(maps.Values(s.stored)), " ") }
@@ -282,17 +287,28 @@ func TestPeriodsOverDedupAndJoinsCloseWithoutAWatermark(t *testing.T) {
 	}
 }
 
-func TestPartitionsThatNeverEndAreReported(t *testing.T) {
+func TestPeriodsThatNeverCloseAreReported(t *testing.T) {
 	const watermark = "WATERMARK time DELAY OF INTERVAL 1 SECOND "
 	const top = "QUALIFY row_number() OVER (PARTITION BY house, date(time) ORDER BY kwh DESC) <= 3"
 	const sum = "SELECT sum(kwh) OVER (PARTITION BY house, %s ORDER BY time) AS kwh FROM STREAM s"
+	const peaks = "(SELECT date(time) AS day, meter, max(kwh) AS kwh FROM STREAM s GROUP BY 1, 2) "
+	const best = "QUALIFY rank() OVER (PARTITION BY day ORDER BY kwh DESC) <= 3"
+	const unbounded = "(SELECT time FROM STREAM s UNION ALL SELECT timestamp_seconds(amps) FROM STREAM s) "
 	for query, warns := range map[string]bool{
-		"SELECT * FROM STREAM s " + top:             true,
-		"SELECT * FROM STREAM s " + watermark + top: false,
-		fmt.Sprintf(sum, "date(time)"):              true,
-		fmt.Sprintf(sum, "window(time, '1 hour')"):  true,
-		fmt.Sprintf(sum, "hour(time)"):              false,
-		fmt.Sprintf(sum, "meter"):                   false,
+		"SELECT * FROM STREAM s " + top:                        false,
+		"SELECT * FROM STREAM s " + watermark + top:            false,
+		"SELECT * FROM STREAM s DEDUP BY (meter, time) " + top: true,
+		fmt.Sprintf(sum, "date(time)"):                         false,
+		fmt.Sprintf(sum, "window(time, '1 hour')"):             false,
+		fmt.Sprintf(sum, "hour(time)"):                         false,
+		fmt.Sprintf(sum, "meter"):                              false,
+
+		"SELECT day, sum(kwh) FROM " + peaks + "GROUP BY day":                     false,
+		"SELECT meter, sum(kwh) FROM " + peaks + "GROUP BY meter":                 true,
+		"SELECT * FROM " + peaks + best:                                           true,
+		"SELECT count(*) FROM " + unbounded + "GROUP BY date(time)":               true,
+		"SELECT count(*) FROM STREAM s GROUP BY substr(string(time), 3)":          true,
+		"SELECT count(*) FROM STREAM s GROUP BY split_part(string(time), ' ', 1)": true,
 	} {
 		planned, err := steps(newMeterSite(t, "", nil).Engine, "CREATE STREAMING TABLE x AS "+query)
 		if err != nil {

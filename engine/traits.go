@@ -116,7 +116,7 @@ func (p *Plan) backdatesRows(r *relation) bool {
 }
 
 // Resume marks the plan as one whose backfilled tables keep their queries. These tables got their state from Learn, but
-// keep their older rows, and so also their Since and their record of missed rows.
+// keep their older rows, and so also their Since, their closed periods and their record of missed rows.
 func (p *Plan) Resume() {
 	p.resumed = true
 	for _, m := range p.handovers {
@@ -124,6 +124,7 @@ func (p *Plan) Resume() {
 			m.to.Since = was.Since
 			m.to.lateRows = was.lateRows
 			m.to.backlogs = cloneBacklogs(was.backlogs)
+			m.from.pipe.KeepClosed(was.pipe)
 		}
 	}
 }
@@ -271,7 +272,7 @@ func (p *Plan) Traits(table string) Traits {
 	if r.pipe.Stateful() {
 		// A reading can affect the state until it is behind both watermarks by the lateness of all these tables.
 		watermark, _ := r.pipe.Watermark()
-		t.StateFrom = max(0, min(watermark, p.next.certified(r))) - lateness
+		t.StateFrom = max(0, min(max(watermark, r.pipe.ClosedBefore()), p.next.certified(r))) - lateness
 		if r.Options.AllowedLateness > 0 {
 			t.RevisableFrom = max(0, p.next.certified(r)) - lateness
 		}

@@ -74,11 +74,24 @@ func (a *analyzer) watermark(r *rel, sc scope, w *sql.Watermark) *rel {
 
 // withClosingPeriods returns written, the plan of q, unless that keeps a group for every period for ever. Such a query is
 // planned again so that its periods close, if necessary as if its streams had a WATERMARK without a delay. It stays in
-// update mode, and so emits the same rows, provided that late readings revise them.
+// update mode, and so emits the same rows, provided that late readings revise them. If they would not, the plan stays as
+// it is written, and closes periods only to make room.
 func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Query {
-	applies := written != nil && a.opt.Revises != nil && a.declared().Has(feature.ImpliedWatermarks)
-	if !applies || !mayKeepPeriods(written.Root) || !canClosePeriods(written) {
+	if written == nil || a.opt.Revises == nil || !a.declared().Has(feature.ImpliedWatermarks) {
 		return written
+	}
+	if closing := a.closingByWatermark(q, written); closing != nil {
+		return closing
+	}
+	markClosesWhenCrowded(written)
+	return written
+}
+
+// closingByWatermark plans q again so that a watermark closes its periods. It returns nil if that is not necessary, or
+// would change the rows.
+func (a *analyzer) closingByWatermark(q *sql.Query, written *plan.Query) *plan.Query {
+	if !mayKeepPeriods(written.Root) || !canClosePeriods(written) {
+		return nil
 	}
 
 	again := begin(a.cat, a.opt)
@@ -87,15 +100,56 @@ func (a *analyzer) withClosingPeriods(q *sql.Query, written *plan.Query) *plan.Q
 	again.impliesWatermark = !hasWatermark(written.Root)
 	var closing *plan.Query
 	if expr.Try(func() { closing = again.analyze(q) }) != nil || plan.Any(closing.Root, isEndlessJoin) {
-		return written
+		return nil
 	}
 	if again.impliesWatermark {
 		markLenient(closing.Root)
 	}
 	if !a.opt.Revises(closing) {
-		return written
+		return nil
 	}
 	return closing
+}
+
+// markClosesWhenCrowded marks the operators that have periods which no watermark closes; see plan.Periods.
+func markClosesWhenCrowded(q *plan.Query) {
+	if !q.Streaming || q.Mode == plan.Complete || plan.Any(q.Root, preventsClosingWhenCrowded) {
+		return
+	}
+
+	switch aggs := plan.Aggregates(q.Root); {
+	case isTotal(q.Root):
+		aggs[0].ClosesWhenCrowded = plan.PeriodsOfTotal(aggs[0]) != nil
+		aggs[1].ClosesWhenCrowded = aggs[0].ClosesWhenCrowded
+	case len(aggs) == 1 && plan.LiveRows(aggs[0]):
+		aggs[0].ClosesWhenCrowded = plan.PeriodsOf(aggs[0].Input, aggs[0].Keys) != nil
+	}
+
+	for n := range plan.All(q.Root) {
+		over, ok := n.(*plan.Analytic)
+		if !ok || !plan.IsStreaming(over) || len(plan.Aggregates(over)) > 0 {
+			continue
+		}
+		if over.Top > 0 || (over.When() == plan.OverEntry && !over.LooksAhead()) {
+			over.ClosesWhenCrowded = plan.PeriodsOf(over.Input, over.Partition) != nil
+		}
+	}
+}
+
+// preventsClosingWhenCrowded reports whether an operator needs the groups of past periods again, or would fill the state
+// even if they closed.
+func preventsClosingWhenCrowded(n plan.Node) bool {
+	switch n := n.(type) {
+	case *plan.Recompute:
+		return true
+	case *plan.Filter:
+		return n.Fades
+	case *plan.Scan:
+		return n.Stream && n.Changelog != plan.AppendOnly
+	case *plan.Dedup:
+		return plan.IsStreaming(n) && n.EventKey < 0
+	}
+	return isEndlessJoin(n)
 }
 
 func isStreamJoin(n *plan.Join) bool { return plan.IsStreaming(n.Left) && plan.IsStreaming(n.Right) }

@@ -239,7 +239,7 @@ func (n *TimeAssign) expandWindowEdges(e expr.Expr) expr.Expr {
 //
 // Both results are nil if the groups never close, as with GROUP BY hour(time).
 func Ending(n Node, keys []expr.Expr) (time expr.Expr, at func(t int64) int64) {
-	for _, time := range endingCandidates(n, keys) {
+	for _, time := range endingCandidates(keys, func(e expr.Expr) expr.Expr { return OverTime(n, e) }) {
 		if made := OverTime(n, time); made != nil {
 			if at, ok := expr.Earliest(made); ok {
 				return time, at
@@ -269,7 +269,8 @@ func PeriodKeys(n Node, keys []expr.Expr) []expr.Expr {
 }
 
 // endingCandidates lists the timestamps that can be computed from the keys and may close a group, the best candidate first.
-func endingCandidates(n Node, keys []expr.Expr) (times []expr.Expr) {
+// overTime rewrites a key as OverTime does.
+func endingCandidates(keys []expr.Expr, overTime func(expr.Expr) expr.Expr) (times []expr.Expr) {
 	number := func(v int64) expr.Expr { return expr.NewLiteral(column.Of(column.Int), column.I64(v)) }
 
 	// parts holds the arguments of make_timestamp, from the year to the second, with defaults for all but the year.
@@ -282,7 +283,7 @@ func endingCandidates(n Node, keys []expr.Expr) (times []expr.Expr) {
 		if _, plain := expr.ColumnOrdinal(k); len(expr.Columns(nil, k)) == 0 || (plain && IsWindow(k.Type())) {
 			continue
 		}
-		made := OverTime(n, k)
+		made := overTime(k)
 		if made == nil {
 			continue
 		}

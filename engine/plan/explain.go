@@ -95,7 +95,7 @@ func KeptForEver(root Node, ttl int64) string {
 	}
 
 	for _, n := range Aggregates(root) {
-		if n.EventKey >= 0 {
+		if n.EventKey >= 0 || n.ClosesWhenCrowded {
 			continue
 		}
 		if n.Window >= 0 {
@@ -129,7 +129,10 @@ func KeptForEver(root Node, ttl int64) string {
 // keepsPartitions reports whether n is an OVER that is partitioned by a period, and has no WATERMARK to end it.
 func keepsPartitions(n Node) bool {
 	over, ok := n.(*Analytic)
-	if !ok || !IsStreaming(over) || Has[*Watermark](over) || Changing(over.Input) || over.LooksAhead() {
+	if !ok || over.ClosesWhenCrowded {
+		return false
+	}
+	if !IsStreaming(over) || Has[*Watermark](over) || Changing(over.Input) || over.LooksAhead() {
 		return false
 	}
 
@@ -313,6 +316,8 @@ func stateText(n Node, o Options) string {
 	return ""
 }
 
+const untilCrowded = " until its period is over and the state is half full"
+
 func aggregateState(n *Aggregate, o Options) string {
 	if len(n.Keys) == 0 {
 		return "one row"
@@ -324,6 +329,8 @@ func aggregateState(n *Aggregate, o Options) string {
 		return s + " until its end + " + DurationText(o.AllowedLateness) + " <= watermark"
 	case n.EventKey >= 0:
 		return s + " until its end <= watermark"
+	case n.ClosesWhenCrowded:
+		return s + untilCrowded
 	case o.StateTTL > 0:
 		return s + " until its last event time + " + DurationText(o.StateTTL) + " <= watermark"
 	}

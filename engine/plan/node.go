@@ -175,6 +175,8 @@ type Aggregate struct {
 	Computed bool
 	// Added is set if the event key is not written in the query. It is then the last key, and the others determine it.
 	Added bool
+	// ClosesWhenCrowded is set if there is no event key, but the oldest periods close to make room; see Periods.
+	ClosesWhenCrowded bool
 
 	// Distinct is set if the aggregate was written as SELECT DISTINCT or UNION.
 	Distinct bool
@@ -347,6 +349,8 @@ type Analytic struct {
 
 	// ByPeriodKeys is set if only the PeriodKeys of Partition may close a partition.
 	ByPeriodKeys bool
+	// ClosesWhenCrowded is like Aggregate.ClosesWhenCrowded, for partitions.
+	ClosesWhenCrowded bool
 
 	// Needed, if not nil, selects the rows that can affect the query's result. The executor may drop the others.
 	Needed *Neighbours

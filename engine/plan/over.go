@@ -300,6 +300,9 @@ func overState(n *Analytic, o Options) string {
 	if key, _ := n.Period(); key != nil {
 		return s + " until its window or day is over"
 	}
+	if n.ClosesWhenCrowded {
+		return s + untilCrowded
+	}
 	if o.StateTTL > 0 {
 		return s + " until its last event time + " + DurationText(o.StateTTL) + " <= watermark"
 	}

@@ -16,6 +16,7 @@ type builder struct {
 
 	// inner is the keyed aggregate that feeds its changes to a totalOp above it, if there is one.
 	inner *plan.Aggregate
+	total *totalOp // the operator above inner
 
 	// numbers is set below a totalOp over a table. Each scan then gets a numberOp.
 	numbers bool

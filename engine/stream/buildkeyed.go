@@ -11,7 +11,8 @@ import (
 func (b *builder) keyed(n *plan.Aggregate, next operator) (flow, error) {
 	if inner := keyedBelow(n.Input); inner != nil && n != b.inner {
 		b.inner = inner
-		return b.unary(n.Input, newTotalOp(b.p, n, next))
+		b.total = newTotalOp(b.p, n, next)
+		return b.unary(n.Input, b.total)
 	}
 
 	if n.AddsUp() {
@@ -22,13 +23,17 @@ func (b *builder) keyed(n *plan.Aggregate, next operator) (flow, error) {
 	}
 
 	op := newKeyedOp(b.p, n, next)
+	periods := func() *plan.Periods { return plan.PeriodsOf(n.Input, n.Keys) }
 	if n == b.inner {
 		op.inner = true
+		op.total = b.total
+		periods = func() *plan.Periods { return plan.PeriodsOfTotal(op.total.node) }
 		op.skip = make([]bool, len(n.Keys))
 		for i := range op.skip {
 			op.skip[i] = !needsColumn(next, i)
 		}
 	}
+	op.closer = b.closer(op, op.keys, n.ClosesWhenCrowded, periods)
 	return b.unary(n.Input, op)
 }
 

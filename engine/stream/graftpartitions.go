@@ -31,6 +31,7 @@ type PartitionTest func(over *plan.Analytic, keys *column.Batch) func(row int) b
 // the same query, and has seen the readings from the event time from on. Without state_ttl, partitions that have been
 // silent since then are kept. It emits nothing: the caller corrects the rows that were already emitted.
 func (p *Pipeline) GraftPartitions(source *Pipeline, from int64, replaced PartitionTest) {
+	p.KeepClosed(source)
 	theirs := source.overOps()
 	for i, o := range p.overOps() {
 		o.graft(theirs[i], from, replaced)

@@ -20,6 +20,9 @@ type keyedOp struct {
 	// inner is set if a totalOp or a view of the same query consumes the output. Rows then carry the number of their
 	// group instead of an ID.
 	inner bool
+	total *totalOp // the operator that consumes the output, or nil
+
+	closer *closer // nil in a view
 
 	// These are indexed by group.
 	accs    []agg.Accumulator
@@ -72,6 +75,7 @@ func (o *keyedOp) push(c *chunk) {
 	if wm := o.p.ttlMark(); o.ttl > 0 && wm != noMark && !o.p.ended {
 		sel = o.p.dropLate(c, c.time, sel, wm-o.ttl, "older than state_ttl", &o.rows)
 	}
+	sel = o.closer.dropLate(c, sel)
 	if o.revisable != nil {
 		for _, x := range o.revisable.retract(c) {
 			o.resetToSettled(x.g)
@@ -335,8 +339,22 @@ func (o *keyedOp) remove(gone []int32) {
 		o.emit(g, asDeletion)
 	}
 	o.out.flush()
+	o.free(gone)
+}
 
-	for _, g := range gone {
+func (o *keyedOp) isBusy(int32) bool { return false }
+
+func (o *keyedOp) close(groups []int32) {
+	if o.total != nil {
+		o.total.close(groups)
+	}
+	o.free(groups)
+}
+
+// free clears the state of groups, so that their numbers can be used again.
+func (o *keyedOp) free(groups []int32) {
+	for _, g := range groups {
+		o.views.beforeOne(g)
 		o.revs[g] = 0
 		o.touched[g>>6] &^= 1 << (g & 63)
 		clearAccs(o.accs, g)

@@ -67,8 +67,11 @@ func (x *overPart) saveOrLoad(f *fields) {
 
 // over picks the operator for functions with OVER: a top-N, one over whole windows, one that looks ahead, or an overOp.
 func (b *builder) over(n *plan.Analytic, next operator) (flow, error) {
+	periods := func() *plan.Periods { return plan.PeriodsOf(n.Input, n.Partition) }
 	if n.Top > 0 {
-		return b.unary(n.Input, newTopOp(b.p, n, next))
+		op := newTopOp(b.p, n, next)
+		op.closer = b.closer(op, op.keys, n.ClosesWhenCrowded, periods)
+		return b.unary(n.Input, op)
 	}
 
 	if n.When() == plan.OverWindow {
@@ -87,6 +90,7 @@ func (b *builder) over(n *plan.Analytic, next operator) (flow, error) {
 	}
 
 	op := &overOp{overRows: newOverRows(b.p, n, next, n.Order[0].Expr), ttl: b.p.opt.Table.StateTTL}
+	op.closer = b.closer(op, op.keys, n.ClosesWhenCrowded, periods)
 	op.period, op.lastClosed = n.Period()
 	if op.period != nil {
 		// An agent that was offline may still have rows of the period.
@@ -448,6 +452,15 @@ func (o *overOp) purge(groups []int32) {
 	}
 	for i, held := range o.lagging.held {
 		o.lagging.held[i] = o.waiting.withoutRemoved(held)
+	}
+}
+
+func (o *overOp) isBusy(g int32) bool { return o.waiting.first(g) > 0 }
+
+func (o *overOp) close(groups []int32) {
+	for _, g := range groups {
+		o.restart(g)
+		o.keys.table.Remove(g)
 	}
 }
 

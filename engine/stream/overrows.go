@@ -32,6 +32,7 @@ type overRows struct {
 
 	progress *progress
 	timers   *timers // fires the deadlines of waiting
+	closer   *closer // nil in an aheadOp
 
 	bad []int32
 	due []deadline.Deadline // the rows that are being released
@@ -84,7 +85,7 @@ func (o *overRows) accept(c *chunk, push func(*chunk), full string, begin func(s
 		return
 	}
 
-	gids, sel := o.keys.groups(c, sel, notFull)
+	gids, sel := o.keys.groups(c, o.closer.dropLate(c, sel), notFull)
 	begin(sel)
 	agent := c.src != nil && c.src.Origin != Origin{}
 	for i, g := range gids {

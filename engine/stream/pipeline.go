@@ -79,6 +79,8 @@ type Pipeline struct {
 
 	// progress has the per-device watermarks of the operators.
 	progress []*progress
+	// closers close periods to make room in the operators.
+	closers []*closer
 	// overrun is how far (µs) the watermark may run ahead of all agents, and tolerance how far ahead of a delayed one.
 	// Bind sets both, and scanOp.certify applies them.
 	overrun   int64
@@ -209,6 +211,7 @@ func (p *Pipeline) build() error {
 	p.view = nil
 	p.lows = nil
 	p.progress = nil
+	p.closers = nil
 	p.finals = nil
 	p.expansions = nil
 	p.columnBounds = p.features().Has(feature.ColumnBounds)
@@ -340,6 +343,7 @@ func (p *Pipeline) apply(en *Entry) (*Result, error) {
 		}
 	}
 
+	p.closeCrowdedPeriods()
 	p.sink.finish(&p.res)
 	p.res.Spent = max(p.cost, 0)
 	p.res.Over = p.overBudget()

@@ -44,9 +44,16 @@ func (p *Pipeline) saveOrLoad(f *fields) {
 	if !alwaysHadFanOut && p.corrects(feature.Retractions) {
 		kinds += fanOutSuffix
 	}
+	if p.hasClosedFields() {
+		kinds += closedSuffix
+	}
 	f.Pass(&kinds)
 
 	// A load has just replaced kinds by the stored string, so these suffixes decide which parts follow.
+	kinds, hasClosed := strings.CutSuffix(kinds, closedSuffix)
+	if hasClosed {
+		p.closedFields(f)
+	}
 	kinds, hasFanOut := strings.CutSuffix(kinds, fanOutSuffix)
 	if hasFanOut {
 		f.Pass(&p.maxFanOut)

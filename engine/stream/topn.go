@@ -31,6 +31,8 @@ type topOp struct {
 	ttl  int64 // state_ttl in µs, or 0
 	ages ages
 
+	closer *closer // nil in a view
+
 	changed []int32 // partitions to emit at the end of this pass
 
 	// These are scratch space.
@@ -82,6 +84,7 @@ func (o *topOp) push(c *chunk) {
 	if wm := o.p.ttlMark(); o.ttl > 0 && wm != noMark && !o.p.ended {
 		sel = o.p.dropLate(c, c.time, sel, wm-o.ttl, "older than state_ttl", &o.sel)
 	}
+	sel = o.closer.dropLate(c, sel)
 	if selLen(sel, c.b.Len) == 0 {
 		return
 	}
@@ -192,8 +195,14 @@ func (o *topOp) remove(gone []int32) {
 		rows = o.revise(rows, g, 0)
 	}
 	o.emit(rows, asDeletion)
+	o.close(gone)
+}
 
-	for _, g := range gone {
+func (o *topOp) isBusy(int32) bool { return false }
+
+func (o *topOp) close(groups []int32) {
+	for _, g := range groups {
+		o.views.before(g)
 		for _, slot := range o.parts[g].slots {
 			o.store.remove(slot)
 		}

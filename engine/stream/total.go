@@ -2,6 +2,7 @@ package stream
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"signalbox/engine/agg"
@@ -487,6 +488,20 @@ func (o *totalOp) dropEmptyGroups() {
 			o.keys.table.Remove(int32(g))
 		}
 	}
+}
+
+// close forgets inner keys without emitting anything. They must include all keys of their outer groups.
+func (o *totalOp) close(keys []int32) {
+	for _, key := range keys {
+		if int(key) < len(o.groupOf) && o.groupOf[key] >= 0 {
+			o.views.before(key)
+			o.move(o.groupOf[key], key, -1)
+			o.groupOf[key] = -1
+		}
+	}
+	clear(o.touched)
+	o.dropEmptyGroups()
+	maps.DeleteFunc(o.omitted, func(x omittedValue, _ bool) bool { return o.groupSizes[x.group] == 0 })
 }
 
 func (o *totalOp) size() (keys, bytes int64) {
