@@ -164,6 +164,42 @@ func TestAReadingOfAnExpiredPartitionIsLate(t *testing.T) {
 	}
 }
 
+// The partition of bus a has paused for more than state_ttl when its second reading comes, which is 40 minutes late.
+func TestALateReadingContinuesItsPartitionOrIsReported(t *testing.T) {
+	const base, minute = 1_700_000_000 * second, 60 * second
+	for maxKeys, want := range map[int]string{100: "[1 1 2], 0 late", 2: "[1 1], 1 late"} {
+		opt := engine.DefaultOptions()
+		opt.MaxKeys = maxKeys
+		e := newEngine(t, opt, keyedDoors, "CREATE STREAMING TABLE q OPTIONS (state_ttl '1 hour') AS "+
+			"SELECT sum(n) OVER (PARTITION BY bus ORDER BY time) AS n FROM STREAM door")
+
+		var sums []int64
+		late := 0
+		for i, x := range []struct {
+			bus     string
+			at, now int64
+		}{{"a", 0, 1}, {"b", 69, 70}, {"a", 30, 71}} {
+			rows := column.NewBatch(e.Schema("door"), 1)
+			rows.AppendRow(column.I64(base+x.at*minute), column.Str(x.bus), column.NullDatum, column.I64(1))
+			origin := engine.Origin{Agent: "depot", Seq: uint64(i + 1)}
+			now := base + x.now*minute
+			out := apply(t, e, &engine.Input{Index: origin.Seq, Time: now,
+				Batches:   []engine.StreamBatch{{Stream: "door", Rows: rows, Origin: origin}},
+				Certified: []engine.Certified{{Stream: "door", LowWater: now, AgentsComplete: 1, AgentsExpected: 1}},
+				Frontiers: []engine.Frontier{{Stream: "door", Agent: "depot", Low: now}}})
+
+			for _, c := range out.Changes {
+				sums = append(sums, c.Rows.Cols[0].I64[:c.Rows.Len]...)
+			}
+			late += len(out.Late)
+			e = throughSnapshot(t, e, opt)
+		}
+		if got := fmt.Sprintf("%v, %d late", sums, late); got != want {
+			t.Errorf("with %d keys: %s, want %s", maxKeys, got, want)
+		}
+	}
+}
+
 // BenchmarkPerDeviceWatermarks applies one reading per entry. Its cost should not depend on the number of agents.
 func BenchmarkPerDeviceWatermarks(b *testing.B) {
 	for _, agents := range []int{20, 2000} {

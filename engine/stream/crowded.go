@@ -184,12 +184,16 @@ func (p *Pipeline) ClosedBefore() int64 {
 const closedSuffix = "+closed"
 
 func (p *Pipeline) hasClosedFields() bool {
-	return slices.ContainsFunc(p.closers, func(c *closer) bool { return c.closedUpTo != noMark })
+	return slices.ContainsFunc(p.closers, func(c *closer) bool { return c.closedUpTo != noMark }) ||
+		slices.ContainsFunc(p.overOps(), func(o *overOp) bool { return o.evictedUpTo != noMark })
 }
 
 // closedFields saves or loads what the operators have given up for lack of room.
 func (p *Pipeline) closedFields(f *fields) {
 	for _, c := range p.closers {
 		f.Pass(&c.closedUpTo)
+	}
+	for _, o := range p.overOps() {
+		f.Pass(&o.evictedUpTo)
 	}
 }

@@ -26,6 +26,9 @@ type overOp struct {
 
 	// ttl is how long (µs) a partition is kept after its last row, or after its period has ended. 0 means for ever.
 	ttl int64
+	// evictedUpTo is the latest time at which a row can continue a partition that was forgotten early, for lack of room.
+	// It is noMark if none was.
+	evictedUpTo int64
 
 	// period is the key of PARTITION BY that ends with event time, such as a day, or nil if there is none. lastClosed
 	// returns the last value of that key that has ended at a watermark.
@@ -90,6 +93,7 @@ func (b *builder) over(n *plan.Analytic, next operator) (flow, error) {
 	}
 
 	op := &overOp{overRows: newOverRows(b.p, n, next, n.Order[0].Expr), ttl: b.p.opt.Table.StateTTL}
+	op.evictedUpTo = noMark
 	op.closer = b.closer(op, op.keys, n.ClosesWhenCrowded, periods)
 	op.period, op.lastClosed = n.Period()
 	if op.period != nil {
@@ -136,7 +140,7 @@ func (o *overOp) push(c *chunk) {
 	// Only a reading can be too old. A row that another operator has held back comes after the watermark has moved on.
 	tooOld := int64(noMark)
 	if c.src != nil && c.src.Origin.Agent != "" {
-		tooOld = o.outlivedUpTo(beforeEntry)
+		tooOld = max(o.outlivedUpTo(beforeEntry), o.evictedUpTo)
 	}
 
 	// The first row of a partition is late only if its period, or the rows before it, may have been forgotten.
@@ -354,19 +358,40 @@ func (o *overOp) expire() {
 	case o.period != nil:
 		o.expireUpTo(o.lastForgotten(o.m.evict))
 	case o.outlastsOutages():
-		o.expireUpTo(o.outlivedUpTo(afterEntry))
-		if o.keys.table.Live() > o.p.maxHeldKeys() {
-			o.p.count.HeldEvict += uint64(o.expireUpTo(mark - o.ttl))
-		}
+		o.expireOutlived(mark)
 	default:
 		o.expireUpTo(mark - o.ttl)
 	}
 }
 
-// expireUpTo forgets the partitions whose age is at or before a time, and returns their number.
-func (o *overOp) expireUpTo(age int64) int {
+// expireOutlived forgets the partitions that no reading can continue. A reading may be state_ttl late, and continues a
+// partition whose last row is another state_ttl older. If there are too many partitions, it stops waiting for late
+// readings, and then for the agents that are behind mark.
+func (o *overOp) expireOutlived(mark int64) {
+	outlived := o.outlivedUpTo(afterEntry)
+	if !isTime(outlived) {
+		return
+	}
+	o.expireUpTo(outlived - o.ttl)
+
+	evict := func(age int64) int {
+		if o.keys.table.Live() <= o.p.maxHeldKeys() {
+			return 0
+		}
+		return o.expireEach(age, func(last int64) { o.evictedUpTo = max(o.evictedUpTo, last+o.ttl) })
+	}
+	evict(outlived)
+	o.p.count.HeldEvict += uint64(evict(mark - o.ttl))
+}
+
+// expireUpTo forgets the partitions whose age is at or before a time.
+func (o *overOp) expireUpTo(age int64) { o.expireEach(age, func(int64) {}) }
+
+// expireEach is like expireUpTo, but passes the age of each partition to visit, and returns their number.
+func (o *overOp) expireEach(age int64, visit func(age int64)) int {
 	gone := o.ages.expire(age)
 	for _, g := range gone {
+		visit(o.ages.last[g])
 		o.restart(g)
 		o.ages.forget(g)
 		if o.waiting.first(g) == 0 {
