@@ -66,7 +66,9 @@ func (e *Engine) traceDevice(device Selector) *purge {
 
 	for _, name := range e.cat.Readers(s.Name) {
 		r := e.cat.find(name)
-		p.relations[r] = p.In(r.Query.Root)
+		rows := p.In(r.Query.Root)
+		rows.Retracts = rows.Retracts && !r.pipe.HasClosedPeriods()
+		p.relations[r] = rows
 	}
 	return p
 }

@@ -152,6 +152,11 @@ func (p *Pipeline) leastSourceTime() int64 {
 	return least
 }
 
+// HasClosedPeriods reports whether periods were closed to make room, so that the query can no longer retract their rows.
+func (p *Pipeline) HasClosedPeriods() bool {
+	return slices.ContainsFunc(p.closers, (*closer).hasClosed)
+}
+
 // KeepClosed closes the periods that another pipeline of the same query has closed. A state that was computed from a part
 // of the readings lacks their groups, so a late reading would replace the row of its period with a result of its own.
 func (p *Pipeline) KeepClosed(other *Pipeline) {

@@ -63,15 +63,27 @@ func TestPeriodsThatClosedToMakeRoomAreRepaired(t *testing.T) {
 	s.drive(30).equals(ref.drive(30).site) // the rows of OVER wait 20 seconds for the agent
 }
 
-// The first repair replaces the state with one that knows nothing of the periods before history.
+func TestForgetReachesClosedPeriods(t *testing.T) {
+	t.Parallel()
+	sql := crowdedSums + crowdedTop + "CREATE STREAMING TABLE total AS SELECT sum(p) AS p FROM STREAM peaks;"
+	s, ref := newFleetWithRoom(t, 100, sql), newFleetWithRoom(t, 10_000, sql)
+	for _, f := range []*fleet{s, ref} {
+		_, err := f.drive(200).Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b1"}))
+		f.must(err)
+	}
+	s.drive(30).equals(ref.drive(30).site)
+}
+
+// The forget replaces the state with one that knows nothing of the periods before history.
 func TestAClosedPeriodThatIsOlderThanHistoryKeepsItsRows(t *testing.T) {
 	t.Parallel()
-	s, ref := newFleetWithRoom(t, 100, crowdedSums).drive(200), newFleetWithRoom(t, 10_000, crowdedSums).drive(200)
-	s.expireHistory()
-	outage(s.drive(20), ref.drive(20), 150)
-	s.repair()
-	s.isSettled()
+	s, ref := newFleetWithRoom(t, 100, crowdedSums), newFleetWithRoom(t, 100, crowdedSums)
+	for _, f := range []*fleet{s, ref} {
+		f.drive(200).expireHistory()
+		_, err := f.drive(30).Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b1"}))
+		f.must(err)
+	}
 
 	s.sendOldReading()
-	s.drive(10).equals(ref.drive(10).site)
+	s.drive(30).equals(ref.drive(30).site)
 }
