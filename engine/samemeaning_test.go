@@ -287,6 +287,19 @@ func TestPeriodsOverDedupAndJoinsCloseWithoutAWatermark(t *testing.T) {
 	}
 }
 
+func TestDedupAndJoinsWithoutAWatermarkTakeTheDeclaredLateness(t *testing.T) {
+	for _, from := range []string{"DEDUP BY (house, time) a", "a JOIN STREAM s b ON a.house = b.house AND a.time = b.time"} {
+		s := newMeterSite(t, "CREATE STREAMING TABLE x OPTIONS (allowed_lateness '7 days') AS "+
+			"SELECT sum(a.kwh) AS kwh FROM STREAM s "+from+" GROUP BY date(a.time)", nil)
+		for i, hours := range []int64{0, 72, 73, 1} {
+			s.send(meterStart+hours*meterHour, meterReading{kwh: float64(i + 1)})
+		}
+		if got := s.rows(); got != "5 5" {
+			t.Errorf("%s: the rows are %s, want 5 5", from, got)
+		}
+	}
+}
+
 func TestPeriodsThatNeverCloseAreReported(t *testing.T) {
 	const watermark = "WATERMARK time DELAY OF INTERVAL 1 SECOND "
 	const top = "QUALIFY row_number() OVER (PARTITION BY house, date(time) ORDER BY kwh DESC) <= 3"

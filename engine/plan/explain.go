@@ -292,7 +292,7 @@ func stateText(n Node, o Options) string {
 		case n.Within:
 			return "one entry per key until its first event time + " + DurationText(n.Delay) + " <= watermark"
 		case n.Lenient:
-			return "one entry per key until its event time + at most 1 day <= watermark"
+			return "one entry per key until its event time + at most 1 day or allowed_lateness <= watermark"
 		case n.EventKey >= 0:
 			return "one entry per key until its event time <= watermark"
 		}
@@ -305,7 +305,8 @@ func stateText(n Node, o Options) string {
 			return "every row of both streams, for ever: bound the distance of their times in ON"
 		}
 		if n.Lenient {
-			return "the rows of both streams until at most 1 day after the watermark passes what can still match"
+			return "the rows of both streams until at most 1 day or allowed_lateness after the watermark passes " +
+				"what can still match"
 		}
 		return "the rows of both streams until the watermark passes what can still match"
 	case *Limit:

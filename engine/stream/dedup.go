@@ -49,7 +49,7 @@ type dedupOp struct {
 func (b *builder) dedup(n *plan.Dedup, next operator) (flow, error) {
 	s := n.Input.Schema()
 	exprs := lists.Map(n.Keys, func(k int) expr.Expr { return expr.NewColumn(k, s.Fields[k].Name, s.Fields[k].Type) })
-	op := &dedupOp{p: b.p, node: n, next: next, keys: newKeys(b.p, exprs), leeway: newLeeway(n.Lenient)}
+	op := &dedupOp{p: b.p, node: n, next: next, keys: newKeys(b.p, exprs), leeway: b.p.newLeeway(n.Lenient)}
 	f, err := b.build(n.Input, op)
 
 	m := b.markOf(n, f.mark)

@@ -83,7 +83,7 @@ func (b *builder) streamJoin(n *plan.Join, next operator) (flow, error) {
 			"a join of two streams needs an equality; without one every row would be compared with every row")
 	}
 
-	op := &streamJoinOp{p: b.p, node: n, next: next, leeway: newLeeway(n.Lenient)}
+	op := &streamJoinOp{p: b.p, node: n, next: next, leeway: b.p.newLeeway(n.Lenient)}
 	left := newKeys(b.p, n.LeftKeys)
 	right := newKeys(b.p, n.RightKeys)
 	right.table = left.table

@@ -6,18 +6,18 @@ const minLeeway = 1_000_000
 // leeway lets a DEDUP or a join lag behind an implied watermark; see plan.Dedup.Lenient. The operator keeps its state for
 // that much longer, and takes rows that are that much later. The zero value is no leeway.
 //
-// It starts at a day, and shrinks while the operator holds too much. It never grows again, because the operator would then
-// take rows whose duplicates or matches it has forgotten.
+// It starts at a day, or at a longer allowed_lateness, and shrinks while the operator holds too much. It never grows again,
+// because the operator would then take rows whose duplicates or matches it has forgotten.
 type leeway struct {
 	stored bool  // it is part of the operator's state
 	micros int64 // how far the operator lags
 }
 
-func newLeeway(lenient bool) leeway {
+func (p *Pipeline) newLeeway(lenient bool) leeway {
 	if !lenient {
 		return leeway{}
 	}
-	return leeway{stored: true, micros: DefaultHorizon}
+	return leeway{stored: true, micros: max(DefaultHorizon, p.holdLimit())}
 }
 
 // upTo returns the latest deadline that is due at a watermark.
