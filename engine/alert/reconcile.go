@@ -211,7 +211,7 @@ func (c *correction) publish() {
 			replaces[i] = old
 		case slices.ContainsFunc(c.found, corrects), c.open != nil && c.open.corrects(old):
 			c.withdraw(old)
-		case old.Fired != 0:
+		case old.Fired != 0, j.refutedEnd(old) < old.end:
 			kept = append(kept, c.refute(*old))
 		default:
 			kept = append(kept, *old)
@@ -283,9 +283,20 @@ func (a instance) replace(e *episode, start int64, ack *Ack) {
 	a.publish(tr)
 }
 
+// refutedEnd returns when an episode that should not have fired was over: with its first false reading.
+func (j *journal) refutedEnd(e *episode) int64 {
+	for _, x := range j.inputs[j.position(e.Start):] {
+		if x.kind == inputReading && x.cond == no && !e.absence {
+			return min(x.at, e.end)
+		}
+	}
+	return e.end
+}
+
 // refute publishes a record again without its time of firing, and returns it.
 func (a instance) refute(e episode) episode {
 	e.Fired = 0
+	e.end = a.journal.refutedEnd(&e)
 	e.texts.why = whyRefuted(&e)
 	a.replace(&e, e.Start, e.Acked)
 	return e
