@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -132,7 +133,8 @@ type member struct {
 }
 
 type cluster struct {
-	resultRows int // 0 = the default
+	resultRows int           // 0 = the default
+	heartbeat  time.Duration // 0 = a short one
 
 	t       testing.TB
 	members []*member
@@ -151,6 +153,10 @@ func newCluster(t testing.TB, n int, tune func(*core.Config)) *cluster {
 
 func (c *cluster) begin(n int) {
 	c.t.TempDir() // removed after the nodes were stopped, also those that come later
+	if n > 1 {
+		c.heartbeat = time.Second // a busy machine stalls a node for half of that, which must not start an election
+	}
+
 	var peers []string
 	for i := range n {
 		m := c.member(fmt.Sprintf("n%d", i))
@@ -171,7 +177,7 @@ func (c *cluster) begin(n int) {
 func (c *cluster) member(name string) *member {
 	m := &member{cfg: config.Defaults[core.Config](), place: newPlace()}
 	m.cfg.NodeID, m.cfg.Listen, m.cfg.DataDir = name, devservices.FreeAddress(c.t), c.t.TempDir()
-	m.cfg.Heartbeat = 250 * time.Millisecond
+	m.cfg.Heartbeat = cmp.Or(c.heartbeat, 250*time.Millisecond)
 	if c.tune != nil {
 		c.tune(&m.cfg)
 	}
