@@ -47,9 +47,10 @@ func (a instance) takeStray(e *input, due int64) {
 	}
 }
 
-// rewindStrays begins a new series of stray readings, if the last one is not before the time at.
+// rewindStrays begins a new series of stray readings, if a reading of the time at cannot continue the current one. Rows
+// of the same time, such as those of devices that share an alert, continue an episode.
 func (a instance) rewindStrays(at int64) {
-	if s := a.lateness().strays; s == nil || s.state.Last() < at {
+	if s := a.lateness().strays; s == nil || s.state.Last() < at || (s.state.Last() == at && s.state.Active()) {
 		return
 	}
 

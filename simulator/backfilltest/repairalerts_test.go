@@ -37,31 +37,36 @@ func (s *site) catchUp() {
 	}
 }
 
+// siteWithOldRule has had a rule with the given further keys on a table of minutes for three days.
+func siteWithOldRule(t *testing.T, mode, keys string) *site {
+	s := newEmptySite(t, engine.Level, 1, func(o *engine.Options) { o.DefaultLateness = secondsPerDay * 1e6 })
+	s.begin()
+	s.edit(base+"CREATE STREAMING TABLE peaks OPTIONS (mode '"+mode+"') AS "+
+		"SELECT window.start AS time, bus, route, max(passengers) AS passengers"+watermarked+
+		"GROUP BY window(time, '1 minute'), bus, route;", "")
+	rules := "groups: [{name: g, rules: [{alert: Full, from: peaks, expr: passengers >= 60, " + keys + "}]}]"
+	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}}))
+	s.advance(15)
+	s.reading("b0", 10, 10)
+	for days := 1; days <= 3; days++ {
+		s.advance(days * secondsPerDay)
+	}
+
+	// b0 has reported again since, so its rule has forgotten the time of the backlog.
+	for minute := range 8 {
+		s.advance(3*secondsPerDay + 60*minute)
+		s.reading("b0", 3*secondsPerDay+60*minute, 10)
+	}
+	s.wait(120)
+	s.catchUp()
+	return s
+}
+
 // Two buses deliver readings that are three days old, so only a repair makes their windows.
 func TestARuleFindsTheIncidentsInRepairedRows(t *testing.T) {
 	for _, mode := range []string{"append", "update"} {
 		t.Run(mode, func(t *testing.T) {
-			s := newEmptySite(t, engine.Level, 1, func(o *engine.Options) { o.DefaultLateness = secondsPerDay * 1e6 })
-			s.begin()
-			s.edit(base+"CREATE STREAMING TABLE peaks OPTIONS (mode '"+mode+"') AS "+
-				"SELECT window.start AS time, bus, max(passengers) AS passengers"+watermarked+
-				"GROUP BY window(time, '1 minute'), bus;", "")
-			rules := "groups: [{name: g, rules: [{alert: Full, from: peaks, expr: passengers >= 60, by: [bus]}]}]"
-			s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}}))
-			s.advance(15)
-			s.reading("b0", 10, 10)
-			for days := 1; days <= 3; days++ {
-				s.advance(days * secondsPerDay)
-			}
-
-			// b0 has reported again since, so its rule has forgotten the time of the backlog.
-			for minute := range 8 {
-				s.advance(3*secondsPerDay + 60*minute)
-				s.reading("b0", 3*secondsPerDay+60*minute, 10)
-			}
-			s.wait(120)
-			s.catchUp()
-
+			s := siteWithOldRule(t, mode, "by: [bus]")
 			deliver := func(bus string, from int, counts ...int64) {
 				for i, n := range counts {
 					s.reading(bus, 60*(from+i), n)
@@ -87,5 +92,19 @@ func TestARuleFindsTheIncidentsInRepairedRows(t *testing.T) {
 				t.Errorf("after a refresh: %q", s.lateTransitions())
 			}
 		})
+	}
+}
+
+func TestRepairedRowsOfTheSameTimeContinueAnEpisode(t *testing.T) {
+	s := siteWithOldRule(t, "append", "by: [route], for: 2m")
+	for i, n := range []int64{10, 70, 70, 70, 70, 10} {
+		s.reading("b0", 60*(20+i), n)
+		s.reading("b1", 60*(20+i), n)
+	}
+	s.wait(3600)
+	s.catchUp()
+
+	if got, want := s.lateTransitions(), []string{"r0 23 firing", "r0 25 resolved"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
