@@ -176,14 +176,16 @@ max_by(n - 100, time) FILTER (WHERE n >= 100) AS w FROM STREAM door GROUP BY bus
 	}
 }
 
-// A bus enters further tunnels before it has delivered the backlog of the first. A count below 100 sets v, and any other
-// sets w. The episodes must be those of a bus without tunnels, and people must not hear of any other.
-func TestLatestValuesThroughSeveralTunnels(t *testing.T) {
-	const channels = `CREATE STREAMING TABLE t AS SELECT bus, max(time) AS time, max_by(n, time) FILTER (WHERE n < 100) AS v,
+// In twoChannels, a count below 100 sets v, and any other sets w.
+const twoChannels = `CREATE STREAMING TABLE t AS SELECT bus, max(time) AS time, max_by(n, time) FILTER (WHERE n < 100) AS v,
 max_by(n - 100, time) FILTER (WHERE n >= 100) AS w FROM STREAM door GROUP BY bus;`
+
+// A bus enters further tunnels before it has delivered the backlog of the first. The episodes must be those of a bus
+// without tunnels, and people must not hear of any other.
+func TestLatestValuesThroughSeveralTunnels(t *testing.T) {
 	drive := func(seed uint64, tunnels bool) *network {
 		r := rand.New(rand.NewPCG(seed, 0))
-		w := sourceNetwork(t, engine.Level, channels, "from: t, expr: v > w, value: v, offline: wait")
+		w := sourceNetwork(t, engine.Level, twoChannels, "from: t, expr: v > w, value: v, offline: wait")
 		l := w.links[0]
 		w.read(l, 109)
 		w.read(l, 0)
@@ -216,6 +218,26 @@ max_by(n - 100, time) FILTER (WHERE n >= 100) AS w FROM STREAM door GROUP BY bus
 			}
 		}
 	}
+}
+
+// The link keeps failing, so the backlog never arrives, and w stays stale.
+func TestAFlappingLinkDoesNotWithholdLatestValuesForLong(t *testing.T) {
+	w := sourceNetwork(t, engine.Level, twoChannels, "from: t, expr: v > w")
+	l := w.links[0]
+	w.read(l, 105)
+	w.read(l, 0)
+
+	l.capacity = 0
+	for range 7 {
+		l.down = true
+		w.read(l, 9)
+		w.pass(35)
+
+		l.down = false
+		w.read(l, 9)
+		w.pass(5)
+	}
+	w.expectActive("after five minutes", "b0 firing")
 }
 
 func TestARuleWithoutByIsJudgedPerDevice(t *testing.T) {

@@ -11,8 +11,9 @@ import (
 // the backlog fills the gap before each. So the columns are stale again when a new stretch begins, and the backlog takes
 // over the values of a stretch when it passes it.
 
-// maxStretches bounds the ended stretches of a key. Further outages extend the open one.
-const maxStretches = 64
+// maxStretches bounds the ended stretches of a key. Further outages extend the open one. Each new stretch restarts the
+// wait for stale columns, so this also bounds how long a flapping link delays an alert.
+const maxStretches = 3
 
 // stretch is a run of a key's live readings without an outage.
 type stretch struct {
