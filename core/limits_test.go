@@ -10,8 +10,9 @@ import (
 	"signalbox/internal/condition"
 )
 
+// Each reading has a key of its own. The key is no period, or the table would close old ones to make room.
 const latestBuses = `CREATE STREAMING TABLE latest OPTIONS (mode 'update') AS
-SELECT time, count(*) AS n FROM STREAM bus GROUP BY time;`
+SELECT unix_millis(time) % 1000000 AS reading, count(*) AS n FROM STREAM bus GROUP BY 1;`
 
 func TestLimitsChangeOnceAllVotersAgree(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *core.Config) { cfg.MaxKeys = 50 })
