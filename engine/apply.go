@@ -302,12 +302,18 @@ func (t queryTables) evaluateIn(opt *stream.Options, query plan.Node) {
 		return t.staticVersion(n), !plan.Any(n, t.cat.varies)
 	}}
 
+	// Results from static tables alone are cached while the level rises, so they must not depend on it.
+	mergeFrames := func(n *plan.Analytic) bool {
+		return t.features().Has(feature.MergedFrames) && plan.Any(n, t.cat.varies)
+	}
+
 	opt.StaticVersion = t.staticVersion
 	opt.Prepared = t.preparedSide
 	opt.Static = func(n plan.Node) (*column.Batch, error) {
 		opt := t.batchOptions()
 		opt.Strict = true
 		opt.Statics = statics
+		opt.MergeFrames = mergeFrames
 		return batch.RunNode(n, t.rowsFor(n), opt)
 	}
 	opt.Recompute = func(n plan.Node, work *int64, refused func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
@@ -315,6 +321,7 @@ func (t queryTables) evaluateIn(opt *stream.Options, query plan.Node) {
 		opt.Refused = refused
 		opt.Joins = joins
 		opt.Statics = statics
+		opt.MergeFrames = mergeFrames
 		opt.Work = work
 		return batch.RunNode(n, t.rowsFor(n), opt)
 	}

@@ -45,7 +45,7 @@ type QueryLimits struct {
 }
 
 func (l QueryLimits) options() batch.Options {
-	return batch.Options{Strict: true, MergeFrames: true, MaxRows: cmp.Or(l.MaxRows, MaxQueryRows),
+	return batch.Options{Strict: true, MergeFrames: batch.MergeAllFrames, MaxRows: cmp.Or(l.MaxRows, MaxQueryRows),
 		MaxBytes: cmp.Or(l.MaxBytes, MaxQueryMemory), Held: l.Held, Interrupt: l.Interrupt}
 }
 

@@ -14,17 +14,6 @@ type copier interface {
 	copyRange(at int, o Accumulator, from, n int)
 }
 
-// MergesCheaply reports whether the groups of an accumulator are small and of a fixed size, and merging them gives the
-// result of adding their rows in order, apart from rounding.
-func MergesCheaply(a Accumulator) bool {
-	switch a.(type) {
-	case *countAcc, *sumFloat, *avgFloat, Guarded, *momentAcc[moments], *momentAcc[comoments],
-		*extreme[int64], *extreme[float64], *extremeAny, *byAcc, *pickAcc, *bitAcc:
-		return true
-	}
-	return false
-}
-
 // CopyGroups copies groups from..from+n-1 of src to groups at..at+n-1 of dst. Both accumulators must come from the same
 // Func and have these groups, and the groups of dst must be empty.
 func CopyGroups(dst Accumulator, at int, src Accumulator, from, n int) error {

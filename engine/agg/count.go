@@ -42,7 +42,7 @@ func (a *countAcc) Add(_ *expr.Context, groups []int32, args []*column.Column, s
 		return
 	}
 
-	if !anyNulls(args) {
+	if !anyNulls(args, len(groups)) {
 		for _, g := range groups {
 			n[g]++
 		}
@@ -62,7 +62,7 @@ rows:
 }
 
 func (a *countAcc) addTrue(groups []int32, arg *column.Column, sel []int32) {
-	nulls := arg.HasNulls()
+	nulls := mayHaveNulls(arg, len(groups))
 	for i, g := range groups {
 		row := rowAt(sel, i)
 		if nulls && arg.IsNull(row) {
@@ -72,8 +72,8 @@ func (a *countAcc) addTrue(groups []int32, arg *column.Column, sel []int32) {
 	}
 }
 
-func anyNulls(args []*column.Column) bool {
-	return slices.ContainsFunc(args, (*column.Column).HasNulls)
+func anyNulls(args []*column.Column, rows int) bool {
+	return slices.ContainsFunc(args, func(c *column.Column) bool { return mayHaveNulls(c, rows) })
 }
 
 func (a *countAcc) Merge(into int32, other Accumulator, from int32) error {

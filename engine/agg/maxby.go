@@ -77,7 +77,7 @@ type byAcc struct {
 func (a *byAcc) Add(_ *expr.Context, groups []int32, args []*column.Column, sel []int32) {
 	x := args[0]
 	k := args[1]
-	if a.hasFastPath(x, k) {
+	if a.hasFastPath(x, k, len(groups)) {
 		a.addPlain(groups, x.I64, k.I64, sel)
 		return
 	}
@@ -102,9 +102,9 @@ func (a *byAcc) worse(c int) bool { return (a.largest && c < 0) || (!a.largest &
 
 // hasFastPath reports whether addPlain applies: max_by over integer storage without NULLs. The live view uses
 // max_by(BIGINT, TIMESTAMP).
-func (a *byAcc) hasFastPath(x, k *column.Column) bool {
+func (a *byAcc) hasFastPath(x, k *column.Column, rows int) bool {
 	integers := a.vals.typ.Kind.Storage() == column.StoreI64 && a.keys.typ.Kind.Storage() == column.StoreI64
-	return integers && a.largest && !x.HasNulls() && !k.HasNulls()
+	return integers && a.largest && !mayHaveNulls(x, rows) && !mayHaveNulls(k, rows)
 }
 
 // addPlain is the fast path of Add for the values x and the keys k. Slicing all columns to one length lets the compiler

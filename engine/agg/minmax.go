@@ -84,7 +84,7 @@ func (a *extreme[T]) Add(_ *expr.Context, groups []int32, args []*column.Column,
 	arg, v := args[0], a.of(args[0])
 	// The last two cases are fast paths for batches without NULLs or a selection.
 	switch {
-	case arg.HasNulls():
+	case mayHaveNulls(arg, len(groups)):
 		for i, g := range groups {
 			if row := rowAt(sel, i); !arg.IsNull(row) {
 				a.add(g, v[row])

@@ -80,7 +80,7 @@ func (a *sumFloat) Add(_ *expr.Context, groups []int32, args []*column.Column, s
 	sum := a.val
 	has := a.has[:len(a.val)]
 	switch v := arg.F64; {
-	case arg.HasNulls():
+	case mayHaveNulls(arg, len(groups)):
 		for i, g := range groups {
 			if row := rowAt(sel, i); !arg.IsNull(row) {
 				sum[g] += v[row]
@@ -135,7 +135,7 @@ func (a *avgFloat) Add(_ *expr.Context, groups []int32, args []*column.Column, s
 func addMean[T int64 | float64](sum []float64, n []int64, groups []int32, arg *column.Column, v []T, sel []int32) {
 	n = n[:len(sum)]
 	switch {
-	case len(sum) == 1 && sel != nil && !arg.HasNulls():
+	case len(sum) == 1 && sel != nil && !mayHaveNulls(arg, len(groups)):
 		// With a single group, such as the frame of an OVER clause, the sum can stay in a register.
 		s := sum[0]
 		for _, row := range sel[:len(groups)] {
@@ -143,7 +143,7 @@ func addMean[T int64 | float64](sum []float64, n []int64, groups []int32, arg *c
 		}
 		sum[0] = s
 		n[0] = n[0] + int64(len(groups))
-	case arg.HasNulls():
+	case mayHaveNulls(arg, len(groups)):
 		for i, g := range groups {
 			if row := rowAt(sel, i); !arg.IsNull(row) {
 				sum[g] += float64(v[row])

@@ -76,7 +76,7 @@ func (a *sumInt) Add(ctx *expr.Context, groups []int32, args []*column.Column, s
 		return
 	}
 
-	nulls := arg.HasNulls()
+	nulls := mayHaveNulls(arg, len(groups))
 	for i, g := range groups {
 		row := rowAt(sel, i)
 		if nulls && arg.IsNull(row) {

@@ -1,6 +1,8 @@
 package agg
 
 import (
+	"slices"
+
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 )
@@ -139,7 +141,7 @@ func (t *GroupTable) lookup(keys []*column.Column, sel []int32, out []int32, add
 			t.wordColumn(c, k, sel, n, add)
 		}
 		t.nullMasks(keys, sel, n)
-		t.probe(anyNulls(keys), out, add)
+		t.probe(slices.ContainsFunc(keys, (*column.Column).HasNulls), out, add)
 	}
 	return out
 }
@@ -329,6 +331,10 @@ func rowAt(sel []int32, i int) int {
 	}
 	return int(sel[i])
 }
+
+// mayHaveNulls is HasNulls for a caller that reads only some rows. It does not scan a bitmap that is longer than that
+// list, which would make many small calls quadratic.
+func mayHaveNulls(c *column.Column, rows int) bool { return len(c.Nulls) > rows || c.HasNulls() }
 
 func gatherI64(w []uint64, v []int64, sel []int32) {
 	if sel == nil {

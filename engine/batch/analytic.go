@@ -17,7 +17,8 @@ type partition struct {
 	// Peers are rows with equal sort keys. The peers of position i occupy the positions [peerStart[i], peerEnd[i]).
 	peerStart, peerEnd []int
 
-	guard *guard
+	mergesFrames bool // see Options.MergeFrames
+	guard        *guard
 }
 
 // analytic evaluates window functions (OVER). It returns in with one more column for each call.
@@ -78,9 +79,10 @@ func (x *run) analyticPart(n *plan.Analytic, in *column.Batch, optional optional
 
 // sortPartitions sorts the rows of each partition and finds the rows that tie.
 func (x *run) sortPartitions(n *plan.Analytic, partitions [][]int32, keys []*column.Column) []*partition {
+	merges := x.opt.MergeFrames != nil && x.opt.MergeFrames(n)
 	var parts []*partition
 	for _, rows := range partitions {
-		p := &partition{n: n, rows: rows, keys: keys, guard: x.guard}
+		p := &partition{n: n, rows: rows, keys: keys, mergesFrames: merges, guard: x.guard}
 		parts = append(parts, p)
 		x.sortRows(p.moveTopRanksFirst(), n.Order, keys)
 

@@ -46,9 +46,9 @@ type Options struct {
 	// be nil.
 	Parts func(scan *plan.Scan) Parts
 
-	// MergeFrames computes long moving frames of OVER from partial aggregates. Floating-point results then differ in
-	// their rounding, so it must not be set for rows that replicas of several releases compute.
-	MergeFrames bool
+	// MergeFrames reports whether an OVER computes its long moving frames from partial aggregates, which changes the
+	// rounding of floating-point results. If it is nil, none does.
+	MergeFrames func(*plan.Analytic) bool
 
 	// NoJoinIndexes makes joins evaluate their condition for all pairs with equal keys.
 	NoJoinIndexes bool
@@ -60,6 +60,9 @@ type Options struct {
 	// out what Statics can keep, so it depends only on the plan and the tables.
 	Work *int64
 }
+
+// MergeAllFrames is the value of Options.MergeFrames for results that are not replicated.
+func MergeAllFrames(*plan.Analytic) bool { return true }
 
 // Source returns the batches of a scan. Columns that are not in scan.Columns may be nil.
 type Source func(scan *plan.Scan) ([]*column.Batch, error)

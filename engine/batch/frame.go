@@ -2,6 +2,7 @@ package batch
 
 import (
 	"cmp"
+	"math"
 	"sort"
 
 	"signalbox/engine/agg"
@@ -10,9 +11,6 @@ import (
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 )
-
-// shortFrame is the number of rows up to which adding them all again is no slower than a movingFrame.
-const shortFrame = 32
 
 // overFrame computes an aggregate over the frame of each row; a frame that only grows is folded once. It adds the
 // rows whose step of fold fails to failures.
@@ -26,9 +24,11 @@ func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Colum
 	haveFrom := 0
 	haveTo := 0
 
-	var moving *movingFrame
-	if x.opt.MergeFrames && !c.Frame.StartUnbounded && len(p.rows) > shortFrame && agg.MergesCheaply(acc) {
-		moving = newMovingFrame(c.Func, p.rows, args, x.guard)
+	var moving *agg.MovingFrame
+	var sorted *agg.Partition
+	if p.mergesFrames && !c.Frame.StartUnbounded && len(p.rows) > agg.ShortFrame && agg.MergesCheaply(acc) {
+		moving = agg.NewMovingFrame(c.Func)
+		sorted = &agg.Partition{Args: args, Rows: p.rows, Times: p.times()}
 	}
 
 	for i, r := range p.rows {
@@ -36,8 +36,8 @@ func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Colum
 		from, to := p.frame(&c.Frame, i)
 		tmp.Reset()
 
-		if moving != nil && to-from > shortFrame {
-			moving.appendValue(from, to, tmp)
+		if moving != nil && to-from > agg.ShortFrame {
+			check(moving.Value(sorted, from, to, tmp))
 		} else {
 			if from != haveFrom || to < haveTo {
 				acc.Clear(0)
@@ -55,6 +55,31 @@ func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Colum
 		x.guard.hold(expr.ValueBytes(tmp.Type, &d))
 		out.Set(int(r), d)
 	}
+
+	if moving != nil {
+		x.guard.holdBriefly(int64(moving.Bytes()))
+	}
+}
+
+// times returns the first sort key of each position, for agg.Partition. They are all 0 unless the key is stored as an
+// integer.
+func (p *partition) times() []int64 {
+	times := make([]int64, len(p.rows))
+	if len(p.keys) == 0 || p.keys[0].Type.Kind.Storage() != column.StoreI64 {
+		return times
+	}
+
+	null := int64(math.MaxInt64)
+	if order := p.n.Order[0]; order.NullsFirst != order.Desc {
+		null = math.MinInt64
+	}
+	for i, r := range p.rows {
+		times[i] = p.keys[0].I64[r]
+		if p.keys[0].IsNull(int(r)) {
+			times[i] = null
+		}
+	}
+	return times
 }
 
 // addRows adds rows to group 0 of acc, and polls for an interrupt between chunks. zeros must be at least as long as

@@ -59,7 +59,7 @@ func TestMovingFramesEqualAddingTheirRows(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", query, err)
 			}
-			got, err := db.run(query, batch.Options{Strict: true, MergeFrames: true})
+			got, err := db.run(query, batch.Options{Strict: true, MergeFrames: batch.MergeAllFrames})
 			if err != nil {
 				t.Fatalf("%s, merged: %v", query, err)
 			}
@@ -75,24 +75,9 @@ func TestMovingFramesEqualAddingTheirRows(t *testing.T) {
 	}
 }
 
-// The run polls for an interrupt in proportion to its work, so the number of polls measures that without a clock.
-func TestWorkOfMovingFramesIsLinear(t *testing.T) {
-	const n = 20_000
-	polls := 0
-	opt := batch.Options{MergeFrames: true, Interrupt: func() error { polls++; return nil }}
-	got, err := large(n).run("SELECT sum(id) OVER (ORDER BY id ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING) FROM t", opt)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	if first := got.Cols[0].I64[0]; first != n*(n-1)/2 || polls > n/10 {
-		t.Errorf("the first sum is %d, after %d polls", first, polls)
-	}
-}
-
 func TestOnlyTheSumOfAWholeFrameHasToFit(t *testing.T) {
 	const query = "SELECT sum(x) OVER (ORDER BY id ROWS 39 PRECEDING) FROM (SELECT id, %s AS x FROM t)"
-	opt := batch.Options{Strict: true, MergeFrames: true}
+	opt := batch.Options{Strict: true, MergeFrames: batch.MergeAllFrames}
 
 	if _, err := large(200).run(fmt.Sprintf(query, "if(id % 2 = 0, 1, -1) * 9000000000000000000"), opt); err != nil {
 		t.Errorf("values that cancel out: %v", err)

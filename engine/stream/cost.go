@@ -23,7 +23,7 @@ const (
 	costOfColumn = 64      // each column of a result row
 	costOfNode   = 16      // each operator or function of the query, per reading
 	costOfHeld   = 64      // each value that an aggregate such as percentile keeps, per result
-	costOfFrame  = 8       // each row in a frame of OVER, per row that has the frame
+	costOfFrame  = 8       // each row in a frame of OVER, per row that has the frame; see overCall.mergeRange
 	costRefused  = 4 << 20 // a row that was refused because of its cost
 
 	longRow   = 1 << 10 // bytes above which a result row is charged for its length

@@ -8,6 +8,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/internal/feature"
 )
 
 // The bounds of a frame, Frame.Start.I and Frame.End.I, are offsets from the current row, and are negative for
@@ -29,6 +30,8 @@ type overCall struct {
 	runningIndex int
 	// acc is set for an aggregate over a bounded frame, which is recomputed in group 0 for each row.
 	acc agg.Accumulator
+	// mergeable says that the aggregate can have frames that are worth an agg.MovingFrame, and allows one.
+	mergeable bool
 	// lagRows is the offset of lag.
 	lagRows int64
 
@@ -36,9 +39,10 @@ type overCall struct {
 	pastBytes int64  // memory of past
 
 	// These are scratch space for aggregating.
-	ctx  expr.Context
-	gids []int32
-	seq  []int32 // 0, 1, 2, …
+	ctx    expr.Context
+	gids   []int32
+	seq    []int32 // 0, 1, 2, …
+	sorted agg.Partition
 }
 
 func newOverCall(p *Pipeline, x *plan.AnalyticCall) overCall {
@@ -47,8 +51,15 @@ func newOverCall(p *Pipeline, x *plan.AnalyticCall) overCall {
 		c.acc = x.Func.New()
 		c.value = column.New(x.Type, 1)
 		c.acc.Grow(1)
+		isShort := x.Frame.Rows && x.Frame.End.I-x.Frame.Start.I < agg.ShortFrame
+		c.mergeable = !x.Frame.StartUnbounded && !isShort && agg.MergesCheaply(c.acc)
 	}
 	return c
+}
+
+// mergesFrames reports whether long frames are computed from partial aggregates.
+func (c *overCall) mergesFrames() bool {
+	return c.mergeable && c.p.features().Has(feature.MergedFrames)
 }
 
 // past holds the times and arguments of the rows of a partition that a function may still read, oldest first.
@@ -56,6 +67,11 @@ type past struct {
 	times []int64
 	args  []*column.Column
 	from  int // the rows before this index are forgotten, but not yet removed
+
+	// ties is the number of forgotten rows that had the time of the row at from. Only mergesFrames counts them.
+	ties int
+	// moving is nil until the first long frame. It is a cache, which is neither saved nor counted as state.
+	moving *agg.MovingFrame
 }
 
 // since returns the index of the first row whose time is t or later.
@@ -221,17 +237,19 @@ func (c *overCall) trimPast(h *past, n int) {
 
 // aggregateRange aggregates the rows [from, to) of the past, and makes that the result of rows.
 func (c *overCall) aggregateRange(ctx *expr.Context, h *past, from, to int, rows []int32) {
-	c.acc.Clear(0)
 	from = max(from, h.from)
+	if to-from > agg.ShortFrame && c.mergesFrames() {
+		c.mergeRange(ctx, h, from, to, rows)
+		return
+	}
+
+	c.acc.Clear(0)
 	if from < to && !c.p.overBudget() {
 		c.p.cost += costOfFrame * int64(to-from)
-		for i := len(c.seq); i < to; i++ {
-			c.seq = append(c.seq, int32(i))
-		}
 		c.gids = grown(c.gids[:0], to-from)
 		clear(c.gids)
 		c.ctx.Reset()
-		c.acc.Add(&c.ctx, c.gids[:to-from], h.args, c.seq[from:to])
+		c.acc.Add(&c.ctx, c.gids[:to-from], h.args, c.positions(to)[from:])
 		c.p.cost += costOfHeld * int64(agg.Held(c.acc, 0))
 
 		// An error in any row of the frame fails the current rows.
@@ -245,12 +263,36 @@ func (c *overCall) aggregateRange(ctx *expr.Context, h *past, from, to int, rows
 	c.result(ctx, c.acc, 0, rows)
 }
 
+// mergeRange is aggregateRange for a long frame. Its charge is fixed, because the real work depends on a cache.
+func (c *overCall) mergeRange(ctx *expr.Context, h *past, from, to int, rows []int32) {
+	if h.moving == nil {
+		h.moving = agg.NewMovingFrame(c.call.Func)
+	}
+	c.p.cost += costOfFrame * agg.ShortFrame
+
+	c.sorted = agg.Partition{Args: h.args, Rows: c.positions(to), Times: h.times, First: h.from, Ties: h.ties}
+	c.value.Reset()
+	c.setResult(ctx, h.moving.Value(&c.sorted, from, to, c.value), rows)
+}
+
+// positions returns 0, 1, … n-1.
+func (c *overCall) positions(n int) []int32 {
+	for i := len(c.seq); i < n; i++ {
+		c.seq = append(c.seq, int32(i))
+	}
+	return c.seq[:n]
+}
+
 // result makes the value of group g in acc the result of rows.
 func (c *overCall) result(ctx *expr.Context, acc agg.Accumulator, g int32, rows []int32) {
 	// The charge is higher than for an aggregate, because the results of all rows are in memory together.
 	c.p.cost += 4 * costOfHeld * int64(agg.Held(acc, g))
 	c.value.Reset()
-	err := acc.Value(g, c.value)
+	c.setResult(ctx, acc.Value(g, c.value), rows)
+}
+
+// setResult makes c.value the result of rows, or fails them if there is an error.
+func (c *overCall) setResult(ctx *expr.Context, err error, rows []int32) {
 	for _, r := range rows {
 		if err != nil {
 			ctx.Fail(r, asError(err))
@@ -289,7 +331,14 @@ func (c *overCall) keptArgs() []expr.Expr {
 // forget drops the rows before the index from. Once at least half of the rows are forgotten it compacts the past, which
 // changes the indexes.
 func (c *overCall) forget(h *past, from int) {
+	countsTies := c.mergesFrames()
 	for from = min(from, len(h.times)); h.from < from; h.from++ {
+		if next := h.from + 1; countsTies && next < len(h.times) && h.times[next] == h.times[h.from] {
+			h.ties++
+		} else {
+			h.ties = 0
+		}
+
 		c.pastBytes -= 16
 		for _, a := range h.args {
 			c.pastBytes -= 8 + cellBytes(a, h.from)
@@ -308,11 +357,29 @@ func (c *overCall) forget(h *past, from int) {
 		}
 	}
 	h.from = 0
+
+	if len(h.times) <= agg.ShortFrame/2 {
+		h.moving = nil
+	} else if h.moving != nil {
+		h.moving.Reset()
+	}
 }
+
+// tiesFollow is added to the saved number of rows of a past if its ties are saved too. States of all feature levels can
+// so be read alike.
+const tiesFollow = 1 << 29
 
 func (c *overCall) saveOrLoad(f *fields, h *past) {
 	n := len(h.times) - h.from
+	if h.ties > 0 {
+		n += tiesFollow
+	}
 	f.Pass(&n)
+	if n >= tiesFollow {
+		n -= tiesFollow
+		f.Pass(&h.ties)
+	}
+
 	for r := h.from; r < h.from+n && (f.R == nil || f.R.Err() == nil); r++ {
 		if f.R != nil {
 			c.add(h, f.R.Varint(), func(_ int, to *column.Column) { f.R.AppendTo(to) })

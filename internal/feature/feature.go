@@ -414,4 +414,6 @@ const (
 	// FunctionsAnywhere allows a lookup by a sub-query beside aggregates, in ORDER BY and in ON, and a parameter where a
 	// constant is needed. It refuses a call whose argument cannot be converted, or would have its fields swapped.
 	FunctionsAnywhere
+	// MergedFrames computes long moving frames of OVER from partial aggregates, which round differently and cost less.
+	MergedFrames
 )
