@@ -20,18 +20,14 @@ func (x *spanCutter) openEnd() expr.Expr {
 	return expr.NewLiteral(timestampType(), column.I64(until))
 }
 
-// lastReadings returns a plan.LastReading call for each span that Options.OpenEnds applies to. Without Extend, these
-// are only the spans whose value holds until the next reading.
-func (x *spanCutter) lastReadings(spans []expr.Span) (calls []plan.AnalyticCall) {
-	ends := x.a.opt.OpenEnds
-	for _, s := range spans {
-		holds := s.Kind == expr.State || s.Kind == expr.Steady
-		if ends != nil && (ends.Extend || holds) {
-			args := []expr.Expr{s.Before, x.openEnd()}
-			calls = append(calls, plan.AnalyticCall{Name: plan.LastReading, Args: args, Type: boolType()})
-		}
+// lastReading returns a plan.LastReading call if Options.OpenEnds applies to a span. Without Extend, it applies only to
+// a span whose value holds until the next reading.
+func (x *spanCutter) lastReading(s expr.Span) []plan.AnalyticCall {
+	holds := s.Kind == expr.State || s.Kind == expr.Steady
+	if ends := x.a.opt.OpenEnds; ends == nil || (!ends.Extend && !holds) {
+		return nil
 	}
-	return calls
+	return []plan.AnalyticCall{{Name: plan.LastReading, Args: []expr.Expr{s.Value, x.openEnd()}, Type: boolType()}}
 }
 
 // withoutRepeats removes the readings that the executor repeats at the open end, so that no other aggregate counts

@@ -109,22 +109,22 @@ func (p *spanPlan) cutSpans(r *rel) *rel {
 	// Each call looks back at the previous reading that has a value.
 	out := b.rel.with()
 	spans := make([]expr.Span, len(p.calls))
+	var lastReadings []plan.AnalyticCall
 	for i, c := range p.calls {
-		spans[i] = x.span(c, args[i])
+		s := x.span(c, args[i])
 		if n.OptionalLastKey && isCounter(c) {
-			n.Counters = append(n.Counters, i)
+			n.Counters = append(n.Counters, len(n.Calls))
 		}
-		n.Calls = append(n.Calls, plan.AnalyticCall{
-			Name:        "lag",
-			Args:        []expr.Expr{spans[i].Before},
-			IgnoreNulls: true,
-			Frame:       plan.Frame{StartUnbounded: true},
-			Type:        spans[i].Before.Type(),
-		})
-		out.attrs = append(out.attrs, attr{name: "lag", typ: spans[i].Before.Type(), hidden: true})
+		for _, back := range x.lookBack(c.Pos, s.Value, p.a.adHoc && !plan.IsStreaming(n)) {
+			n.Calls = append(n.Calls, back)
+			out.attrs = append(out.attrs, attr{name: "lag", typ: back.Type, hidden: true})
+			s.Before = append(s.Before, out.column(len(out.attrs)-1))
+		}
+		lastReadings = append(lastReadings, x.lastReading(s)...)
+		spans[i] = s
 	}
 
-	for _, c := range x.lastReadings(spans) {
+	for _, c := range lastReadings {
 		n.Calls = append(n.Calls, c)
 		out.attrs = append(out.attrs, attr{name: c.Name, typ: c.Type, hidden: true})
 	}
@@ -132,11 +132,6 @@ func (p *spanPlan) cutSpans(r *rel) *rel {
 	n.Out = out.schema(n.Input.Schema().Time)
 	out.node = n
 	p.a.mark(n, pos)
-
-	// From here on, Before is the result of lag rather than its argument.
-	for i := range spans {
-		spans[i].Before = out.column(b.rel.width() + i)
-	}
 
 	var parts []attr
 	for _, f := range expr.SpanFields {
@@ -329,8 +324,7 @@ func (x *spanCutter) inlineTimeColumns(e expr.Expr) expr.Expr {
 	})
 }
 
-// span describes what a call sums. It sets Before to a struct of the current reading's time, value and carried columns,
-// which the next reading looks back at. The struct is NULL if the reading has no value.
+// span describes what a call sums, except for Before.
 func (x *spanCutter) span(c *sql.Call, args []expr.Expr) expr.Span {
 	to := func(i int, t column.Type) expr.Expr {
 		value := checked(c.Args[i].Position())(expr.ImplicitCast(args[i], t))
@@ -353,13 +347,34 @@ func (x *spanCutter) span(c *sql.Call, args []expr.Expr) expr.Span {
 			s.Modulus = to(2, column.Of(column.Double))
 		}
 	}
-
-	fields := []expr.Expr{stringLiteral("time"), x.b.rel.column(x.time), stringLiteral("value"), s.Value}
-	for _, i := range x.carried {
-		fields = append(fields, stringLiteral(x.b.rel.attrs[i].name), x.b.rel.column(i))
-	}
-	s.Before = call(c.Pos, "case", call(c.Pos, "isnotnull", s.Value), call(c.Pos, "named_struct", fields...))
 	return s
+}
+
+// lookBack returns the calls whose results are expr.Span.Before: the time, the value and the carried columns of the
+// previous reading that has a value. If separate is set, each has a call of its own. Otherwise they are one struct, as
+// the stored plans and states of tables have them.
+func (x *spanCutter) lookBack(pos sql.Pos, value expr.Expr, separate bool) (calls []plan.AnalyticCall) {
+	members := []expr.Expr{x.b.rel.column(x.time), value}
+	names := []string{"time", "value"}
+	for _, i := range x.carried {
+		members = append(members, x.b.rel.column(i))
+		names = append(names, x.b.rel.attrs[i].name)
+	}
+
+	frame := plan.Frame{StartUnbounded: true}
+	if separate {
+		for _, m := range members {
+			calls = append(calls, plan.AnalyticCall{Name: plan.Previous, Args: []expr.Expr{m, value}, Frame: frame, Type: m.Type()})
+		}
+		return calls
+	}
+
+	var fields []expr.Expr
+	for i, m := range members {
+		fields = append(fields, stringLiteral(names[i]), m)
+	}
+	reading := call(pos, "case", call(pos, "isnotnull", value), call(pos, "named_struct", fields...))
+	return []plan.AnalyticCall{{Name: "lag", Args: []expr.Expr{reading}, IgnoreNulls: true, Frame: frame, Type: reading.Type()}}
 }
 
 // interpolationOf returns the interpolation between two readings that the optional third argument selects.
@@ -405,7 +420,7 @@ func (x *spanCutter) project(cut *rel, spans []expr.Span) *rel {
 	for k, i := range x.carried {
 		var cases []expr.Expr
 		for j, s := range spans {
-			cases = append(cases, call(pos, "=", of, number(j+1)), expr.NewField(s.Before, 2+k))
+			cases = append(cases, call(pos, "=", of, number(j+1)), s.Earlier(2+k))
 		}
 		exprs[i] = call(pos, "case", append(cases, exprs[i])...)
 	}

@@ -145,6 +145,8 @@ func (x *run) over(c *plan.AnalyticCall, p *partition, args []*column.Column, ou
 		return
 	case c.Name == "lag" || c.Name == "lead":
 		p.shift(c, args, out)
+	case c.Name == plan.Previous:
+		p.previous(args[0], args[1], out)
 	case c.Name == plan.LastReading:
 		p.markLastReading(args, out)
 	case c.Name == "nth_value":
@@ -219,6 +221,19 @@ func (p *partition) shift(c *plan.AnalyticCall, args []*column.Column, out *colu
 			out.Set(int(r), args[2].Datum(int(r)))
 		default:
 			out.Set(int(r), column.NullDatum)
+		}
+	}
+}
+
+// previous computes plan.Previous.
+func (p *partition) previous(x, value, out *column.Column) {
+	var from *column.Column // nil, which gives NULL, until a row has a value
+	last := 0
+	for _, r := range p.rows {
+		out.SetFrom(int(r), from, last)
+		if !value.IsNull(int(r)) {
+			from = x
+			last = int(r)
 		}
 	}
 }

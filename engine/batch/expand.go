@@ -9,6 +9,10 @@ import (
 
 // explode repeats each row once for each element of its array or map.
 func (x *run) explode(n *plan.Explode, in *column.Batch) *column.Batch {
+	if spans := expr.SpanColumnsOf(n.Array); spans != nil {
+		return x.explodeSpans(n, spans, in)
+	}
+
 	cols, in := x.eval(in, []expr.Expr{n.Array})
 	added := n.Out.Fields[len(in.Cols):]
 	more := make([]*column.Column, len(added))
@@ -26,6 +30,36 @@ func (x *run) explode(n *plan.Explode, in *column.Batch) *column.Batch {
 		x.guard.holdRows(made, more)
 		x.checkRowLimit(len(rows))
 	}
+	return withColumns(n.Out, x.take(in, rows), more...)
+}
+
+// explodeSpans is explode for the parts of the spans of time-weighted aggregates.
+func (x *run) explodeSpans(n *plan.Explode, spans *expr.SpanColumns, in *column.Batch) *column.Batch {
+	// Most readings give a row for themselves, and one for their span.
+	expected := 2 * in.Len
+	more := column.NewBatch(&column.Schema{Fields: expr.SpanFields}, expected).Cols
+	rows := make([]int32, 0, expected)
+
+	x.pieces(in, func(piece *column.Batch, from int) int {
+		ctx := x.context()
+		spans.Eval(ctx, piece, nil)
+		if ctx.Crowded() {
+			return ctx.Part(nil, piece.Len)
+		}
+		if len(ctx.Errors) > 0 {
+			x.refuse(ctx, piece)
+		}
+
+		before := len(rows)
+		for i := range piece.Len {
+			for range spans.Append(i, more) {
+				rows = append(rows, int32(from+i))
+			}
+		}
+		x.guard.holdRows(len(rows)-before, more)
+		x.checkRowLimit(len(rows))
+		return 0
+	})
 	return withColumns(n.Out, x.take(in, rows), more...)
 }
 

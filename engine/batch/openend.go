@@ -40,11 +40,11 @@ func (x *run) openEnds(n *plan.Analytic, in *column.Batch, args, results []*colu
 			if results[i].I64[r] == 0 {
 				continue
 			}
-			// Row r is a last reading. The call's arguments are its STRUCT<time, value, …> and the open end.
+			// Row r is a last reading. The call's arguments are its value and the open end.
 			if ends.Extend {
 				last = append(last, int32(r))
 				until = args[1].I64[r]
-			} else if value := args[0].Datum(r).L[1]; value.I != 0 || value.F != 0 {
+			} else if value := args[0].Datum(r); value.I != 0 || value.F != 0 {
 				ends.Found(in.Cols[time].I64[r])
 			}
 		}

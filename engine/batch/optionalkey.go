@@ -105,7 +105,7 @@ func (x *run) joinPartitions(n *plan.Analytic, a, b []int32, order, args []*colu
 	agree := false
 	for i, c := range n.Calls {
 		if slices.Contains(n.Counters, i) {
-			counter := args[0]
+			counter := args[len(c.Args)-1]
 			if countFalls(both, counter) > countFalls(a, counter)+countFalls(b, counter) {
 				return nil
 			}
@@ -148,8 +148,7 @@ func rises(rows []int32, readings *column.Column) bool {
 			continue
 		}
 
-		// A reading is a STRUCT<time, value, …>.
-		value := readings.Datum(int(r)).L[1].F
+		value := counterValue(readings, r)
 		if value > last {
 			return true
 		}
@@ -158,19 +157,26 @@ func rises(rows []int32, readings *column.Column) bool {
 	return false
 }
 
-// countFalls counts how often a counter decreases from one reading to the next. Each reading is a STRUCT<time, value,
-// …>.
+// countFalls counts how often a counter decreases from one reading to the next.
 func countFalls(rows []int32, readings *column.Column) (falls int) {
 	last := math.Inf(-1)
 	for _, r := range rows {
 		if readings.IsNull(int(r)) {
 			continue
 		}
-		value := readings.Datum(int(r)).L[1].F
+		value := counterValue(readings, r)
 		if value < last {
 			falls++
 		}
 		last = value
 	}
 	return falls
+}
+
+// counterValue returns the value of a reading that is not NULL; see plan.Analytic.Counters.
+func counterValue(readings *column.Column, r int32) float64 {
+	if readings.Type.Kind == column.Struct {
+		return readings.Any[r].L[1].F
+	}
+	return readings.F64[r]
 }

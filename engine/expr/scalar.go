@@ -59,7 +59,8 @@ type scalar struct {
 	// contains the first argument, as when a timestamp is formatted to the minute.
 	period int64
 
-	patternSize int // see PatternSize
+	patternSize int      // see PatternSize
+	spanner     *spanner // set by NewSpans, for SpanColumnsOf
 }
 
 func (e *scalar) Type() column.Type { return e.t }

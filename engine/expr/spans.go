@@ -27,12 +27,23 @@ const (
 
 // Span describes one quantity that is added up over the time between readings.
 type Span struct {
-	Kind    SpanKind
-	Before  Expr // STRUCT<time, value, …> of the last earlier reading that has a value
+	Kind SpanKind
+	// Before has the time, the value and any further columns of the last earlier reading that has a value. It is either
+	// one STRUCT of them, or an expression for each.
+	Before []Expr
+
 	Value   Expr // the value of the current reading
 	Modulus Expr // the value at which a counter wraps around to 0, or nil
 	Whole   bool // the counter is an integer, so each part gets a whole amount
 	Timed   bool // the duration is needed too, as for a rate
+}
+
+// Earlier returns member i of Before.
+func (s *Span) Earlier(i int) Expr {
+	if len(s.Before) == 1 {
+		return NewField(s.Before[0], i)
+	}
+	return s.Before[i]
 }
 
 // SpanFields are the fields of each part that NewSpans returns.
@@ -84,74 +95,100 @@ func NewSpans(time Expr, spans []Span, steps []Step, whole bool) Expr {
 		if s.Modulus == nil {
 			s.Modulus = nullOf(column.Of(column.Double))
 		}
-		args = append(args, s.Before, s.Value, s.Modulus)
+		args = append(args, s.Before[:min(2, len(s.Before))]...)
+		args = append(args, s.Value, s.Modulus)
 	}
 
 	evaluator := &spanner{spans: spans, steps: steps, uncut: whole}
 	return &scalar{
-		name:  "spans",
-		args:  args,
-		t:     column.ArrayOf(column.StructOf(SpanFields...)),
-		nulls: true,
-		eval:  evaluator.evalRow,
+		name:    "spans",
+		args:    args,
+		t:       column.ArrayOf(column.StructOf(SpanFields...)),
+		nulls:   true,
+		eval:    evaluator.evalRow,
+		spanner: evaluator,
 	}
 }
 
-func spanPart(at, of column.Datum, amount float64, lasted int64) column.Datum {
-	return column.Datum{L: []column.Datum{at, of, column.F64(amount), column.I64(lasted), column.I64(lasted)}}
+// spanPart holds the values of SpanFields. at is NULL only for a reading without a time.
+type spanPart struct {
+	at     int64
+	noTime bool
+	of     int32
+	amount float64
+	lasted int64
 }
 
-// evalRow computes the parts for one reading. The arguments are its time, the description of the steps, and then
-// Before, Value and Modulus of each Span.
+// evalRow computes the parts for one reading as an array.
 func (s *spanner) evalRow(a []column.Datum) (column.Datum, *Error) {
-	out := []column.Datum{spanPart(a[0], column.I64(0), 0, 0)}
+	box := func(p spanPart) column.Datum {
+		at := column.Datum{I: p.at, Null: p.noTime}
+		lasted := column.I64(p.lasted)
+		return column.Datum{L: []column.Datum{at, column.I64(int64(p.of)), column.F64(p.amount), lasted, lasted}}
+	}
+	return column.Datum{L: lists.Map(s.appendParts(nil, new([]int64), a), box)}, nil
+}
+
+// appendParts appends the parts of one reading to out. The arguments are its time, the description of the steps, and
+// then Before, Value and Modulus of each Span. scratch is memory to reuse.
+func (s *spanner) appendParts(out []spanPart, scratch *[]int64, a []column.Datum) []spanPart {
+	to := a[0].I
+	out = append(out, spanPart{at: to, noTime: a[0].Null})
+	if a[0].Null {
+		return out
+	}
+
 	var ends []int64
 	var cutFrom int64
+	a = a[2:]
 	for i := range s.spans {
-		before := a[2+3*i]
-		value := a[3+3*i]
-		modulus := a[4+3*i]
-		if a[0].Null || before.Null || value.Null || before.L[0].Null {
+		x := &s.spans[i]
+		width := min(2, len(x.Before))
+		before, value, modulus := a[:width], &a[width], &a[width+1]
+		a = a[width+2:]
+		if width == 1 && !before[0].Null {
+			before = before[0].L
+		}
+		if before[0].Null || value.Null {
 			continue
 		}
 
-		x := &s.spans[i]
-		from := before.L[0].I
-		to := a[0].I
-		of := column.I64(int64(i + 1))
-		sum := x.cumulative(before.L[1], value, modulus, from, to)
+		from := before[0].I
+		of := int32(i + 1)
+		sum := x.between(from, to, before[1].F, value.F, modulus)
 		switch {
-		case x.Kind == State && before.L[1].I == 0:
+		case x.Kind == State && before[1].I == 0:
 			continue
 		case s.uncut:
-			out = append(out, spanPart(a[0], of, sum(to), to-from))
+			out = append(out, spanPart{at: to, of: of, amount: sum.upTo(to), lasted: to - from})
 			continue
-		case x.Kind == Growth && !x.Timed && sum(to) == 0:
+		case x.Kind == Growth && !x.Timed && sum.upTo(to) == 0:
 			// A counter that has not grown needs no rows for the windows between the two readings.
-			out = append(out, spanPart(before.L[0], of, 0, 0), spanPart(a[0], of, 0, 0))
+			out = append(out, spanPart{at: from, of: of}, spanPart{at: to, of: of})
 			continue
 		}
 
 		// The cuts can usually be reused, because most readings have all values, so that all spans start at the same
 		// time.
 		if ends == nil || from != cutFrom {
-			ends = s.partEnds(from, to)
+			ends = s.partEnds(*scratch, from, to)
+			*scratch = ends
 			cutFrom = from
 		}
 		done := 0.0
 		for _, end := range ends {
-			upTo := sum(end)
-			out = append(out, spanPart(column.I64(from), of, upTo-done, end-from))
+			upTo := sum.upTo(end)
+			out = append(out, spanPart{at: from, of: of, amount: upTo - done, lasted: end - from})
 			from = end
 			done = upTo
 		}
 	}
-	return column.Datum{L: out}, nil
+	return out
 }
 
-// partEnds returns the end of each part of the time from one reading to the next.
-func (s *spanner) partEnds(from, to int64) []int64 {
-	ends := []int64{s.partEnd(from, to)}
+// partEnds returns the end of each part of the time from one reading to the next, in the memory of ends.
+func (s *spanner) partEnds(ends []int64, from, to int64) []int64 {
+	ends = append(ends[:0], s.partEnd(from, to))
 	for end := ends[0]; end < to; ends = append(ends, end) {
 		end = s.partEnd(end, to)
 		// There are too many parts. Start again, with one long part followed by about as much time as was just cut.
@@ -171,43 +208,43 @@ func (s *spanner) partEnd(t, to int64) int64 {
 	return to
 }
 
-// cumulative returns a function that gives the amount from the earlier reading up to a time t. The earlier reading has
-// the value was at the time from, and the current one has the value is at the time to.
-func (s *Span) cumulative(was, is, modulus column.Datum, from, to int64) func(t int64) float64 {
-	width := float64(to - from)
-	switch s.Kind {
-	case State:
-		return func(int64) float64 { return 0 }
-	case Steady:
-		return func(t int64) float64 { return was.F * float64(t-from) / 1e6 }
-	case Area:
-		return func(t int64) float64 {
-			if t == from {
-				return 0
-			}
-			// This is the area of the trapezoid from the earlier reading to t: its mean height times its width in
-			// seconds.
-			x := float64(t - from)
-			return (was.F + (is.F-was.F)*x/width/2) * x / 1e6
-		}
-	}
+// spanSum is the quantity of a Span between two readings. The earlier one has the value was at the time from, and the
+// current one has the value is at the time to.
+type spanSum struct {
+	*Span
+	from, to int64
+	was, is  float64
+	growth   float64 // of a counter
+}
 
+func (s *Span) between(from, to int64, was, is float64, modulus *column.Datum) spanSum {
 	// A counter that has fallen was reset to 0, or has wrapped around at its modulus.
-	growth := is.F - was.F
+	growth := is - was
 	if growth < 0 {
-		growth = is.F
+		growth = is
 		if !modulus.Null {
-			growth += modulus.F - was.F
+			growth += modulus.F - was
 		}
 	}
+	return spanSum{Span: s, from: from, to: to, was: was, is: is, growth: growth}
+}
 
-	return func(t int64) float64 {
-		switch {
-		case t >= to:
-			return growth
-		case s.Whole:
-			return math.Floor(growth * float64(t-from) / width)
-		}
-		return growth * float64(t-from) / width
+// upTo returns the amount from the earlier reading up to the time t.
+func (s *spanSum) upTo(t int64) float64 {
+	width := float64(s.to - s.from)
+	x := float64(t - s.from)
+	switch {
+	case s.Kind == State, s.Kind == Area && t == s.from:
+		return 0
+	case s.Kind == Steady:
+		return s.was * x / 1e6
+	case s.Kind == Area:
+		// This is the area of the trapezoid from the earlier reading to t: its mean height times its width in seconds.
+		return (s.was + (s.is-s.was)*x/width/2) * x / 1e6
+	case t >= s.to:
+		return s.growth
+	case s.Whole:
+		return math.Floor(s.growth * x / width)
 	}
+	return s.growth * x / width
 }

@@ -358,9 +358,9 @@ type Analytic struct {
 	// OptionalLastKey merges the partition whose last key is NULL with the partition that has a value for that key and
 	// the same other keys, provided that there is only one such partition. Only queries of stored rows support it.
 	OptionalLastKey bool
-	// Counters are the ordinals of the Calls whose argument is a STRUCT<time, value, …> of a counter. OptionalLastKey
-	// merges two partitions only if their readings interleave in a counter that rises, and no counter falls more often
-	// as a result.
+	// Counters are the ordinals of the Calls whose last argument is the value of a counter, or a STRUCT<time, value, …>
+	// of one. OptionalLastKey merges two partitions only if their readings interleave in a counter that rises, and no
+	// counter falls more often as a result.
 	Counters []int
 }
 

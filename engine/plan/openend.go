@@ -12,6 +12,10 @@ type OpenEnds struct {
 	Found func(at int64)
 }
 
-// LastReading names the AnalyticCall that serves OpenEnds. Its arguments are a span's STRUCT<time, value, …> and a
-// constant end. It is true in the last row of a partition that has a value, if that row is before the end.
+// LastReading names the AnalyticCall that serves OpenEnds. Its arguments are a span's value and a constant end. It is
+// true in the last row of a partition that has a value, if that row is before the end.
 const LastReading = "$last_reading"
+
+// Previous names an AnalyticCall with the arguments x and value. It gives the x of the last earlier row in which value
+// is not NULL. Only queries of stored rows support it.
+const Previous = "$previous"

@@ -226,6 +226,8 @@ type explodeOp struct {
 	p          *Pipeline
 	node       *plan.Explode
 	ctx        expr.Context
+	arrays     *column.Column    // the arrays of the current chunk, unless spans is set
+	spans      *expr.SpanColumns // nil unless the arrays are the parts of spans
 	fan        fanOut
 	bad        []int32
 	inputWidth int // number of input columns; the columns of the element follow them
@@ -234,7 +236,7 @@ type explodeOp struct {
 func (*explodeOp) traits() traits { return rowByRow() }
 
 func newExplodeOp(p *Pipeline, n *plan.Explode, next operator) *explodeOp {
-	o := &explodeOp{p: p, node: n, inputWidth: len(n.Input.Schema().Fields)}
+	o := &explodeOp{p: p, node: n, spans: expr.SpanColumnsOf(n.Array), inputWidth: len(n.Input.Schema().Fields)}
 	o.fan.init(p, n, n.Out, next)
 	o.fan.countOwnRows()
 	return o
@@ -242,12 +244,16 @@ func newExplodeOp(p *Pipeline, n *plan.Explode, next operator) *explodeOp {
 
 func (o *explodeOp) push(c *chunk) {
 	o.ctx.Reset()
-	arr := o.node.Array.Eval(&o.ctx, c.b, c.sel)
+	if o.spans != nil {
+		o.spans.Eval(&o.ctx, c.b, c.sel)
+	} else {
+		o.arrays = o.node.Array.Eval(&o.ctx, c.b, c.sel)
+	}
 
 	// Charge for long arrays before they are expanded.
 	for i, n := 0, c.rows(); i < n; i++ {
-		if r := c.row(i); !arr.IsNull(r) && len(arr.Any[r].L) > fewRows {
-			o.ctx.Spend(int32(r), 4*costOfPair*int64(len(arr.Any[r].L)))
+		if length := o.lengthOf(c.row(i)); length > fewRows {
+			o.ctx.Spend(int32(c.row(i)), 4*costOfPair*int64(length))
 		}
 	}
 	if o.p.pushedInParts(&o.ctx, c, o.push) {
@@ -262,7 +268,7 @@ func (o *explodeOp) push(c *chunk) {
 
 	for i, n := 0, selLen(sel, c.b.Len); i < n; i++ {
 		r := rowAt(sel, i)
-		made := batch.Elements(o.node, arr.Datum(int(r)), o.fan.out.Cols[o.inputWidth:])
+		made := o.appendElements(int(r), o.fan.out.Cols[o.inputWidth:])
 		for k := range made {
 			o.fan.addRow(r, k)
 		}
@@ -275,6 +281,25 @@ func (o *explodeOp) push(c *chunk) {
 
 	o.fan.takeInputColumns(c.b)
 	o.fan.send(c, nil)
+}
+
+// lengthOf returns the number of members in the array or map of a row.
+func (o *explodeOp) lengthOf(r int) int {
+	switch {
+	case o.spans != nil:
+		return o.spans.Len(r)
+	case o.arrays.IsNull(r):
+		return 0
+	}
+	return len(o.arrays.Any[r].L)
+}
+
+// appendElements appends the elements of a row to the columns that the operator adds, and returns their number.
+func (o *explodeOp) appendElements(r int, cols []*column.Column) int {
+	if o.spans != nil {
+		return o.spans.Append(r, cols)
+	}
+	return batch.Elements(o.node, o.arrays.Datum(r), cols)
 }
 
 // assignOp evaluates window() or session_window() where no aggregate does that itself. It makes one row for each window
