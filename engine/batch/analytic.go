@@ -15,6 +15,7 @@ type partition struct {
 	keys []*column.Column // the sort keys of all rows
 
 	// Peers are rows with equal sort keys. The peers of position i occupy the positions [peerStart[i], peerEnd[i]).
+	// Both are nil unless a call needsPeers.
 	peerStart, peerEnd []int
 
 	mergesFrames bool // see Options.MergeFrames
@@ -86,23 +87,39 @@ func (x *run) sortPartitions(n *plan.Analytic, partitions [][]int32, keys []*col
 		parts = append(parts, p)
 		x.sortRows(p.moveTopRanksFirst(), n.Order, keys)
 
-		p.peerStart = make([]int, len(p.rows))
-		p.peerEnd = make([]int, len(p.rows))
-		for i := range p.rows {
-			if i > 0 && Compare(n.Order, keys, int(p.rows[i-1]), int(p.rows[i])) == 0 {
-				p.peerStart[i] = p.peerStart[i-1]
-				continue
-			}
-			p.peerStart[i] = i
-		}
-		for i := len(p.rows) - 1; i >= 0; i-- {
-			p.peerEnd[i] = i + 1
-			if i+1 < len(p.rows) && p.peerStart[i+1] == p.peerStart[i] {
-				p.peerEnd[i] = p.peerEnd[i+1]
-			}
+		if slices.ContainsFunc(n.Calls, needsPeers) {
+			p.findPeers()
 		}
 	}
 	return parts
+}
+
+// needsPeers reports whether the result of a call may depend on which rows tie.
+func needsPeers(c plan.AnalyticCall) bool {
+	if c.Func != nil {
+		return !c.Frame.Rows
+	}
+	return !slices.Contains([]string{"lag", "lead", plan.Previous, plan.LastReading}, c.Name)
+}
+
+// findPeers sets peerStart and peerEnd.
+func (p *partition) findPeers() {
+	p.peerStart = make([]int, len(p.rows))
+	p.peerEnd = make([]int, len(p.rows))
+	for i := range p.rows {
+		if i > 0 && Compare(p.n.Order, p.keys, int(p.rows[i-1]), int(p.rows[i])) == 0 {
+			p.peerStart[i] = p.peerStart[i-1]
+			continue
+		}
+		p.peerStart[i] = i
+	}
+
+	for i := len(p.rows) - 1; i >= 0; i-- {
+		p.peerEnd[i] = i + 1
+		if i+1 < len(p.rows) && p.peerStart[i+1] == p.peerStart[i] {
+			p.peerEnd[i] = p.peerEnd[i+1]
+		}
+	}
 }
 
 // moveTopRanksFirst moves the rows whose rank is at most MaxRank to the front and returns them, so that the others need

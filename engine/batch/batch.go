@@ -93,6 +93,7 @@ type run struct {
 	guard  *guard
 
 	rows   []int32                          // scratch space for filter
+	words  []sortWord                       // scratch space for sortRows
 	shapes expr.GeometryCache               // used if Options.Joins is nil
 	steps  map[*plan.StepRows]*column.Batch // the rows of the previous step of each running WITH RECURSIVE
 

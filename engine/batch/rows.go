@@ -1,12 +1,9 @@
 package batch
 
 import (
-	"slices"
-
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
-	"signalbox/internal/lists"
 )
 
 func values(n *plan.Values) *column.Batch {
@@ -164,61 +161,4 @@ func (x *run) setOp(n *plan.SetOp) *column.Batch {
 		out = x.distinct(out)
 	}
 	return out
-}
-
-func (x *run) sort(n *plan.Sort, in *column.Batch) *column.Batch {
-	cols, in := x.eval(in, sortExprs(n.Keys))
-	rows := Ordinals(in.Len)
-	x.sortRows(rows, n.Keys, cols)
-	return x.take(in, rows)
-}
-
-func sortExprs(keys []plan.SortKey) []expr.Expr {
-	return lists.Map(keys, func(k plan.SortKey) expr.Expr { return k.Expr })
-}
-
-// sortRows sorts row numbers by evaluated keys; rows that tie keep their order.
-func (x *run) sortRows(rows []int32, keys []plan.SortKey, cols []*column.Column) {
-	x.sortRowsBy(rows, func(a, b int32) int { return Compare(keys, cols, int(a), int(b)) })
-}
-
-// Compare orders two rows by the values of their keys.
-func Compare(keys []plan.SortKey, cols []*column.Column, a, b int) int {
-	return CompareTo(keys, cols, a, cols, b)
-}
-
-// CompareTo is Compare for row a of cols and row b of others.
-func CompareTo(keys []plan.SortKey, cols []*column.Column, a int, others []*column.Column, b int) int {
-	for i := range keys {
-		k := &keys[i]
-		an := cols[i].IsNull(a)
-		bn := others[i].IsNull(b)
-		switch {
-		case an && bn:
-			continue
-		case an || bn:
-			if an == k.NullsFirst {
-				return -1
-			}
-			return 1
-		}
-
-		c := cols[i].Compare(a, others[i], b)
-		if c == 0 {
-			continue
-		}
-		if k.Desc {
-			return -c
-		}
-		return c
-	}
-	return 0
-}
-
-// sortRowsBy sorts row numbers stably, and polls for an interrupt while it does.
-func (x *run) sortRowsBy(rows []int32, compare func(a, b int32) int) {
-	slices.SortStableFunc(rows, func(a, b int32) int {
-		x.guard.poll()
-		return compare(a, b)
-	})
 }
