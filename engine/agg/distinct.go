@@ -33,11 +33,12 @@ func (f *distinctFunc) New() Accumulator {
 // distinctAcc remembers each (group, arguments) combination as an entry of one GroupTable. The entries of a group are
 // chained in order of first use.
 type distinctAcc struct {
-	inner  Accumulator
-	types  []column.Type
-	seen   *GroupTable
-	chains chains
-	floats bool // an argument may contain floats
+	inner   Accumulator
+	types   []column.Type
+	seen    *GroupTable
+	chains  chains
+	floats  bool // an argument may contain floats
+	bounded bool // no group is ever cleared; see ForScan
 
 	// The remaining fields are scratch space for Add.
 	keys *column.Column   // the group of each row
@@ -58,6 +59,10 @@ func (a *distinctAcc) Grow(n int) {
 func (a *distinctAcc) Add(ctx *expr.Context, groups []int32, args []*column.Column, sel []int32) {
 	if len(groups) == 0 {
 		return
+	}
+
+	if a.bounded {
+		a.seen.Reserve(min(len(a.firstRows), len(groups))) // as many as the last rows have added
 	}
 
 	a.groupColumn(groups, args[0].Len(), sel)

@@ -19,10 +19,15 @@ type Folder interface {
 }
 
 // ForScan is like f.New, for a long scan whose state is never merged or stored. Exact percentiles then compress their
-// values.
+// values, and DISTINCT grows in larger steps.
 func ForScan(f Func) Folder {
-	if p, ok := f.(*percentileFunc); ok {
-		return &packedPercentile{percentileFunc: p}
+	switch f := f.(type) {
+	case *percentileFunc:
+		return &packedPercentile{percentileFunc: f}
+	case *distinctFunc:
+		acc := f.New().(*distinctAcc)
+		acc.bounded = true
+		return acc
 	}
 	return f.New()
 }

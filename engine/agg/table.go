@@ -37,6 +37,7 @@ type GroupTable struct {
 	scratch [][]uint64 // the words, by column and row
 	masks   []uint64   // per row, a bit for each NULL column
 	enc     []byte     // one encoded key
+	byCode  []int32    // the interned id for each code of a dictionary
 
 	captures []*TableCapture // open captures, which must save a key before it changes
 }
@@ -105,6 +106,7 @@ func (t *GroupTable) Finder() *GroupTable {
 	finder.scratch = nil
 	finder.masks = nil
 	finder.enc = nil
+	finder.byCode = nil
 	return &finder
 }
 
@@ -134,6 +136,8 @@ func (t *GroupTable) lookup(keys []*column.Column, sel []int32, out []int32, add
 	switch {
 	case t.single && !t.wide && add && keys[0].Type.Kind.Storage() == column.StoreDict:
 		t.singleDict(keys[0], sel, out)
+	case t.single && !t.wide && keys[0].Type.Kind.Storage() == column.StoreDict:
+		t.findStrings(0, keys[0], sel, n, t.nullID, func(i int, id int32) { out[i] = id })
 	case t.single:
 		t.singleAny(keys, sel, out, add)
 	default:
@@ -232,8 +236,7 @@ func (t *GroupTable) wideKey(g, c int) column.Datum {
 	return r.Value(t.types[c])
 }
 
-// singleAny looks up rows in the single or wide layout when singleDict does not apply: for a nested key, a wide key, or
-// a lookup that must not add.
+// singleAny looks up rows in the single or wide layout when the key is not one string.
 func (t *GroupTable) singleAny(keys []*column.Column, sel []int32, out []int32, add bool) {
 	for i := range out {
 		row := rowAt(sel, i)
@@ -265,24 +268,50 @@ func sameMembers(c *column.Column, a, b int) bool {
 // intern returns the id that interner c has for the values of a row. It returns -1 if they are unknown and add is
 // false.
 func (t *GroupTable) intern(c int, keys []*column.Column, row int, add bool) int32 {
-	var b []byte
-	if len(keys) == 1 && keys[0].Type.Kind.Storage() == column.StoreDict {
-		b = stringBytes(keys[0].Str(row))
-	} else {
-		t.enc = t.enc[:0]
-		for _, k := range keys {
-			t.enc = codec.AppendCell(t.enc, k, row)
-		}
-		b = t.enc
+	t.enc = t.enc[:0]
+	for _, k := range keys {
+		t.enc = codec.AppendCell(t.enc, k, row)
 	}
 
 	if add {
-		return t.interns[c].id(b)
+		return t.interns[c].id(t.enc)
 	}
-	if id, ok := t.interns[c].find(b); ok {
+	if id, ok := t.interns[c].find(t.enc); ok {
 		return id
 	}
 	return -1
+}
+
+// findStrings passes the interned id of each of n rows of key column c to found: -1 for an unknown string, and null for
+// NULL. If strings repeat, it looks up each only once. It does not use the caches of the interner, which finders share.
+func (t *GroupTable) findStrings(c int, key *column.Column, sel []int32, n int, null int32, found func(i int, id int32)) {
+	const notLookedUp = -2
+	t.byCode = t.byCode[:0]
+	for key.Dict != nil && key.Dict.Len() < n && len(t.byCode) < key.Dict.Len() {
+		t.byCode = append(t.byCode, notLookedUp)
+	}
+
+	for i := range n {
+		row := rowAt(sel, i)
+		if key.IsNull(row) {
+			found(i, null)
+			continue
+		}
+		code := int(key.Codes[row])
+		if code < len(t.byCode) && t.byCode[code] != notLookedUp {
+			found(i, t.byCode[code])
+			continue
+		}
+
+		id, ok := t.interns[c].find(stringBytes(key.Str(row)))
+		if !ok {
+			id = -1
+		}
+		if code < len(t.byCode) {
+			t.byCode[code] = id
+		}
+		found(i, id)
+	}
 }
 
 // wordColumn writes one word for each of the n rows of key column c to t.scratch[c].
@@ -307,9 +336,9 @@ func (t *GroupTable) wordColumn(c int, key *column.Column, sel []int32, n int, a
 	case column.StoreDict:
 		if add {
 			t.gatherDict(c, w, key, sel)
-			break
+		} else {
+			t.findStrings(c, key, sel, n, 0, func(i int, id int32) { w[i] = uint64(int64(id)) })
 		}
-		fallthrough
 	default:
 		one := []*column.Column{key}
 		for i := range w {

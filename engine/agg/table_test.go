@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"signalbox/engine/column"
@@ -220,4 +221,46 @@ func decodedTable(state []byte, types []column.Type) (*GroupTable, error) {
 	t, r := NewGroupTable(types), codec.NewReader(state, "table")
 	t.Decode(r)
 	return t, r.End()
+}
+
+func TestReservingAndSharingStringsChangeNoGroup(t *testing.T) {
+	for k, types := range keyTypes {
+		r := rand.New(rand.NewPCG(1, uint64(k)))
+		reserved, plain := NewGroupTable(types), NewGroupTable(types)
+		for step := range 30 {
+			n := r.IntN(100)
+			var cols []*column.Column
+			for _, ty := range types {
+				cols = append(cols, randomColumn(r, ty, n, column.NewDict()))
+			}
+
+			// Looking up one row at a time is the reference, because it has no repeats to remember.
+			for row, id := range reserved.Find(cols, nil, nil) {
+				if want := plain.Find(cols, []int32{int32(row)}, nil)[0]; id != want {
+					t.Fatalf("keys %d, step %d: Find gives the group %d, want %d", k, step, id, want)
+				}
+			}
+			reserved.Reserve(r.IntN(20 * (step + 1)))
+			if got, want := reserved.Groups(cols, nil, nil), plain.Groups(cols, nil, nil); !slices.Equal(got, want) {
+				t.Fatalf("keys %d, step %d: got the groups %v, want %v", k, step, got, want)
+			}
+		}
+
+		for c, ty := range types {
+			if !reserved.HasStrings(c) {
+				continue
+			}
+			got, want := reserved.Strings(c), make([]*column.Column, len(types))
+			want[c] = column.New(ty, 0)
+			plain.AppendKeys(nil, want)
+			for g := range plain.Len() {
+				if column.Compare(ty, got.Datum(g), want[c].Datum(g)) != 0 {
+					t.Fatalf("keys %d: group %d has the string %v, want %v", k, g, got.Datum(g), want[c].Datum(g))
+				}
+			}
+			if values := slices.Sorted(slices.Values(got.Dict.Values)); len(slices.Compact(values)) != got.Dict.Len() {
+				t.Errorf("keys %d: the dictionary repeats a string", k)
+			}
+		}
+	}
 }

@@ -32,7 +32,7 @@ func (x *run) aggregate(n *plan.Aggregate, in Parts, folder func(agg.Func) agg.F
 		before := x.guard.bytes
 		groups, first := g.assign(cols, part.Len)
 		if len(first) > 0 {
-			x.extend(keys, &column.Batch{Cols: gatherAll(cols, first), Len: len(first)})
+			x.extend(keys, &column.Batch{Cols: gatherKeys(g.GroupTable, cols, first), Len: len(first)})
 			x.checkRowLimit(keys.Len)
 		}
 
@@ -55,6 +55,12 @@ func (x *run) aggregate(n *plan.Aggregate, in Parts, folder func(agg.Func) agg.F
 		keys = column.NewBatch(&column.Schema{Fields: n.Out.Fields[:len(n.Keys)]}, 0)
 	}
 
+	for i, c := range keys.Cols {
+		if c == nil {
+			keys.Cols[i] = g.Strings(i)
+		}
+	}
+
 	out := &column.Batch{Schema: n.Out, Cols: keys.Cols, Len: count}
 	for i := range n.Calls {
 		accs[i].Grow(count)
@@ -71,10 +77,13 @@ func singlePart(b *column.Batch) Parts {
 	}
 }
 
-func gatherAll(cols []*column.Column, rows []int32) []*column.Column {
+// gatherKeys copies the listed rows of the key columns. It leaves those columns nil whose strings the table has anyway.
+func gatherKeys(table *agg.GroupTable, cols []*column.Column, rows []int32) []*column.Column {
 	out := make([]*column.Column, len(cols))
 	for i, c := range cols {
-		out[i] = gather(c, rows)
+		if !table.HasStrings(i) {
+			out[i] = gather(c, rows)
+		}
 	}
 	return out
 }

@@ -27,9 +27,9 @@ type joiner struct {
 	leftKeys, rightKeys []*column.Column // the evaluated join keys of left and of right
 
 	// These fields index the right side by its keys.
-	keys      *grouper       // numbers the distinct keys
-	byKey     [][]int32      // the rows of each key number
-	rightNull bool           // some row was left out because of a NULL key
+	keys      groups         // numbers the distinct keys, including those with a NULL
+	byKey     rowLists       // the rows of each key number
+	rightNull bool           // the key of a plain IN is NULL in some row
 	prepared  *joinside.Side // if not nil, replaces rightKeys, keys and byKey
 
 	// These fields collect the matches. A pair is a left and a right row number.
@@ -105,7 +105,7 @@ func (j *joiner) isPlainIn() bool {
 // build indexes the right side.
 func (j *joiner) build(right *column.Batch) {
 	j.rightKeys, j.right = j.x.eval(right, j.n.RightKeys)
-	j.hitRight, j.keys = make([]bool, j.right.Len), j.x.grouper()
+	j.hitRight = make([]bool, j.right.Len)
 
 	// Any other IN is indexed only by its correlation keys. correlatedIn compares the remaining keys.
 	keys := j.rightKeys
@@ -113,17 +113,11 @@ func (j *joiner) build(right *column.Batch) {
 		keys = keys[:len(keys)-j.n.InKeys]
 	}
 
-	for i := range j.right.Len {
-		if (j.isPlainIn() && keys[0].IsNull(i)) || NullKey(j.n.NullSafe, keys, i) {
-			j.rightNull = true
-			continue
-		}
-		id := int(j.keys.id(keys, i))
-		if id == len(j.byKey) {
-			j.byKey = append(j.byKey, nil)
-		}
-		j.byKey[id] = append(j.byKey[id], int32(i))
-	}
+	// A right row with a NULL key is indexed too, but no left row looks it up unless the comparison is null-safe.
+	j.rightNull = j.isPlainIn() && keys[0].HasNulls()
+	j.keys = j.x.groups(keys)
+	j.keys.Reserve(min(j.right.Len, evalRows))
+	j.byKey = j.keys.list(keys, j.right.Len)
 }
 
 // probe joins a batch of left rows. With last set, a right or full join also emits the right rows that never matched.
@@ -154,14 +148,10 @@ func (j *joiner) joinLeft(last bool) *column.Batch {
 // match finds the pairs of rows that satisfy the condition and are equal in the given number of leading keys.
 func (j *joiner) match(keys int) {
 	lk, candidates := j.leftKeys[:keys], j.candidates()
-	find := j.finder(lk)
+	ids := j.find(lk)
 
-	for i := range j.left.Len {
-		if NullKey(j.n.NullSafe, lk, i) {
-			continue
-		}
-		id := find(i)
-		if id < 0 {
+	for i, id := range ids {
+		if id < 0 || NullKey(j.n.NullSafe, lk, i) {
 			continue
 		}
 		for _, r := range candidates(i, id) {
@@ -178,14 +168,16 @@ func (j *joiner) match(keys int) {
 	j.flush()
 }
 
-// finder returns a function that maps a left row to the number of its key on the right side, or to -1 if the key is
-// absent.
-func (j *joiner) finder(keys []*column.Column) func(row int) int32 {
-	if j.prepared == nil {
-		return func(row int) int32 { return j.keys.find(keys, row) }
+// find returns the number of each left row's key on the right side, or -1 if the key is absent.
+func (j *joiner) find(keys []*column.Column) []int32 {
+	j.x.guard.checkInterrupt()
+	switch {
+	case j.prepared != nil:
+		return j.prepared.Table.Find(keys, Ordinals(j.left.Len), nil)
+	case j.right.Len == 0:
+		return slices.Repeat([]int32{-1}, j.left.Len)
 	}
-	groups := j.prepared.Table.Find(keys, Ordinals(j.left.Len), nil)
-	return func(row int) int32 { return groups[row] }
+	return j.keys.Find(keys, Ordinals(j.left.Len), nil)
 }
 
 // rowsOf returns the right rows of a key.
@@ -193,7 +185,7 @@ func (j *joiner) rowsOf(key int32) []int32 {
 	if j.prepared != nil {
 		return j.prepared.Group(int(key))
 	}
-	return j.byKey[key]
+	return j.byKey.of(int(key))
 }
 
 // candidates returns a function that lists the right rows of a key that may match a left row. Each list is valid until
@@ -219,7 +211,7 @@ func (j *joiner) candidates() func(row int, key int32) []int32 {
 	if j.shapeIndex.index == nil {
 		j.x.guard.holdBriefly(joinindex.BytesPerRow * int64(j.right.Len))
 		boxes := joinindex.Boxes(nil, j.x.context(), right, j.right, nil)
-		j.shapeIndex.index = joinindex.New(boxes, len(j.byKey), func(key int) []int32 { return j.byKey[key] })
+		j.shapeIndex.index = joinindex.New(boxes, j.byKey.len(), j.byKey.of)
 	}
 
 	boxes := joinindex.Boxes(nil, j.x.context(), left, j.left, nil)
@@ -239,7 +231,7 @@ func NullKey(safe []bool, cols []*column.Column, row int) bool {
 // flush evaluates the join condition for the pending pairs, and records those that match.
 func (j *joiner) flush() {
 	pairs := j.pending
-	j.pending = nil
+	j.pending = pairs[:0] // Nothing is added to it before flush returns.
 	j.x.guard.checkInterrupt()
 	j.x.addWork(len(pairs), workToGroup)
 
@@ -360,12 +352,12 @@ func (j *joiner) leftRows(keeps func(i int) bool) *column.Batch {
 // Otherwise it is unknown if the value or a right row is NULL, and else false. With an empty right side it is always
 // false.
 func (j *joiner) plainIn() {
-	for i := range j.left.Len {
+	for i, id := range j.find(j.leftKeys) {
 		if j.leftKeys[0].IsNull(i) {
 			j.unknown[i] = j.right.Len > 0
 			continue
 		}
-		j.hitLeft[i] = j.keys.find(j.leftKeys, i) >= 0
+		j.hitLeft[i] = id >= 0
 		j.unknown[i] = j.rightNull
 	}
 }
