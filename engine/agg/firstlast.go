@@ -71,3 +71,10 @@ func (a *pickAcc) Value(group int32, out *column.Column) error {
 	a.vals.appendTo(group, out)
 	return nil
 }
+
+// PicksByPosition reports whether an accumulator keeps its first or its last value, which of them, and whether it
+// skips NULLs. The result over sorted rows is then one of those rows, and needs no state.
+func PicksByPosition(a Accumulator) (last, skipsNulls, ok bool) {
+	pick, ok := a.(*pickAcc)
+	return ok && pick.last, ok && pick.ignore, ok
+}

@@ -54,7 +54,7 @@ func (x *run) evalEach(in *column.Batch, es []expr.Expr) ([]*column.Column, *col
 		}
 
 		for i, c := range part {
-			outs[i].append(x.guard, c, piece.Len == in.Len)
+			outs[i].append(x.guard, c, piece.Len, in.Len)
 		}
 		return 0
 	})
@@ -130,17 +130,17 @@ type columnBuilder struct {
 	own bool // col has a private dictionary, so adding strings changes no piece's dictionary
 }
 
-// append adds the values of one piece. all says that the piece is the whole input, so that c can be kept without a
-// copy.
-func (j *columnBuilder) append(g *guard, c *column.Column, all bool) {
+// append adds the values of one piece, which has some of the input's rows. If it has all, c is kept without a copy.
+func (j *columnBuilder) append(g *guard, c *column.Column, some, all int) {
 	switch {
 	case c == nil:
 		return
-	case all:
+	case some == all:
 		j.col = c
 		return
 	case j.col == nil:
-		j.col = column.New(c.Type, 0)
+		g.holdBriefly(int64(all) * rowBytes(c.Type))
+		j.col = column.New(c.Type, all)
 		j.col.Dict = c.Dict
 	}
 

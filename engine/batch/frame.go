@@ -3,6 +3,7 @@ package batch
 import (
 	"cmp"
 	"math"
+	"slices"
 	"sort"
 
 	"signalbox/engine/agg"
@@ -16,9 +17,15 @@ import (
 // rows whose step of fold fails to failures.
 func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Column, out *column.Column, failures *expr.Context) {
 	acc := c.Func.New()
+	if last, skipsNulls, ok := agg.PicksByPosition(acc); ok {
+		x.pickInFrames(&c.Frame, p, args[0], last, skipsNulls, out)
+		return
+	}
+
 	acc.Grow(1)
 	zeros := make([]int32, len(p.rows))
 	tmp := column.New(c.Type, 1)
+	ctx := &expr.Context{Geometries: &x.shapes}
 
 	// acc holds the positions [haveFrom, haveTo). It cannot remove rows, so it is cleared when the frame loses some.
 	haveFrom := 0
@@ -44,20 +51,56 @@ func (x *run) overFrame(c *plan.AnalyticCall, p *partition, args []*column.Colum
 				haveFrom = from
 				haveTo = from
 			}
-			if err := x.addRows(acc, p.rows[haveTo:to], zeros, args); err != nil && c.Name == "fold" {
+			if err := x.addRows(ctx, acc, p.rows[haveTo:to], zeros, args); err != nil && c.Name == "fold" {
 				failures.Fail(r, err)
 			}
 			haveTo = to
 			check(acc.Value(0, tmp))
 		}
 
-		d := tmp.Datum(0)
-		x.guard.hold(expr.ValueBytes(tmp.Type, &d))
-		out.Set(int(r), d)
+		x.guard.holdValues([]*column.Column{tmp}, 1, nil)
+		out.SetFrom(int(r), tmp, 0)
 	}
 
 	if moving != nil {
 		x.guard.holdBriefly(int64(moving.Bytes()))
+	}
+}
+
+// pickInFrames computes first or last over the frame of each row.
+func (x *run) pickInFrames(f *plan.Frame, p *partition, arg *column.Column, last, skipsNulls bool, out *column.Column) {
+	// nearest has, for each position, the closest one with a value: at or before it for last, and at or after it for
+	// first. It is -1 if there is none.
+	nearest := Ordinals(len(p.rows))
+	if skipsNulls {
+		positions := slices.Backward(p.rows)
+		if last {
+			positions = slices.All(p.rows)
+		}
+		found := int32(-1)
+		for i, r := range positions {
+			if !arg.IsNull(int(r)) {
+				found = int32(i)
+			}
+			nearest[i] = found
+		}
+	}
+
+	for i, r := range p.rows {
+		x.guard.poll()
+		from, to := p.frame(f, i)
+		at := -1
+		if from < to && last {
+			at = int(nearest[to-1])
+		} else if from < to {
+			at = int(nearest[from])
+		}
+
+		if from <= at && at < to {
+			out.SetFrom(int(r), arg, int(p.rows[at]))
+		} else {
+			out.Set(int(r), column.NullDatum)
+		}
 	}
 }
 
@@ -84,11 +127,11 @@ func (p *partition) times() []int64 {
 
 // addRows adds rows to group 0 of acc, and polls for an interrupt between chunks. zeros must be at least as long as
 // rows. It returns the first failure, unless that ends the run.
-func (x *run) addRows(acc agg.Accumulator, rows, zeros []int32, args []*column.Column) (first *expr.Error) {
+func (x *run) addRows(ctx *expr.Context, acc agg.Accumulator, rows, zeros []int32, args []*column.Column) (first *expr.Error) {
 	for len(rows) > 0 {
 		x.guard.checkInterrupt()
 		n := min(len(rows), evalRows)
-		ctx := &expr.Context{Geometries: &x.shapes}
+		ctx.Reset()
 		acc.Add(ctx, zeros[:n], args, rows[:n])
 		if len(ctx.Errors) > 0 && first == nil {
 			first = ctx.Errors[0].Err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand"
+	"slices"
 	"testing"
 
 	"signalbox/engine/batch"
@@ -84,5 +85,29 @@ func TestOnlyTheSumOfAWholeFrameHasToFit(t *testing.T) {
 	}
 	if _, err := large(200).run(fmt.Sprintf(query, "if(id < 100, 0, 9000000000000000000)"), opt); err == nil {
 		t.Error("a sum that overflows gave no error")
+	}
+}
+
+func TestFirstAndLastEqualTheEndsOfTheCollectedFrame(t *testing.T) {
+	db := irregular(200)
+	ends := map[string]string{
+		"first(s) OVER w":       "try_element_at(collect_list(struct(s)) OVER w, 1).s",
+		"last(v) OVER w":        "try_element_at(collect_list(struct(v)) OVER w, -1).v",
+		"first(v, true) OVER w": "try_element_at(collect_list(v) OVER w, 1)",
+		"last(s, true) OVER w":  "try_element_at(collect_list(s) OVER w, -1)",
+	}
+	frames := []string{"", "ROWS 1 PRECEDING", "ROWS BETWEEN 2 FOLLOWING AND 3 FOLLOWING", "RANGE BETWEEN 3 PRECEDING AND 2 PRECEDING"}
+
+	for call, reference := range ends {
+		for _, frame := range frames {
+			query := fmt.Sprintf("SELECT %s <=> %s FROM t WINDOW w AS (PARTITION BY device ORDER BY at %s)", call, reference, frame)
+			same, err := db.run(query, batch.Options{Strict: true})
+			if err != nil {
+				t.Fatalf("%s: %v", query, err)
+			}
+			if row := slices.Index(same.Cols[0].I64, 0); row >= 0 {
+				t.Errorf("%s: row %d differs", query, row)
+			}
+		}
 	}
 }
