@@ -65,7 +65,8 @@ func parseJSONAlong(s string, path []jsonStep) (*jsonNode, bool) {
 }
 
 func (p *jsonParser) space() {
-	for p.i < len(p.s) && p.s[p.i] <= ' ' && strings.IndexByte(" \t\r\n", p.s[p.i]) >= 0 {
+	const spaces uint64 = 1<<' ' | 1<<'\t' | 1<<'\r' | 1<<'\n'
+	for p.i < len(p.s) && spaces>>p.s[p.i]&1 != 0 {
 		p.i++
 	}
 }
@@ -76,6 +77,17 @@ func (p *jsonParser) node(kind jsonKind, text string) *jsonNode {
 		return nil
 	}
 	return &jsonNode{kind: kind, text: text}
+}
+
+// newObjectOfOne returns an empty object that has room for one member in the same allocation.
+func newObjectOfOne() *jsonNode {
+	o := &struct {
+		jsonNode
+		key [1]string
+		val [1]*jsonNode
+	}{}
+	o.jsonNode = jsonNode{kind: jsonObject, keys: o.key[:0], vals: o.val[:0]}
+	return &o.jsonNode
 }
 
 func (p *jsonParser) value(path []jsonStep) (*jsonNode, bool) {
@@ -111,13 +123,20 @@ func (p *jsonParser) value(path []jsonStep) (*jsonNode, bool) {
 
 func (p *jsonParser) number() (*jsonNode, bool) {
 	from := p.i
-	for p.i < len(p.s) && (isDigit(p.s[p.i]) || strings.IndexByte("+-.eE", p.s[p.i]) >= 0) {
-		p.i++
+	onlyDigits := true
+	for ; p.i < len(p.s); p.i++ {
+		if c := p.s[p.i]; c == '+' || c == '-' || c == '.' || c == 'e' || c == 'E' {
+			onlyDigits = false
+		} else if !isDigit(c) {
+			break
+		}
 	}
 
 	text := p.s[from:p.i]
-	if _, err := strconv.ParseFloat(text, 64); err != nil && !errors.Is(err, strconv.ErrRange) {
-		return nil, false
+	if !onlyDigits {
+		if _, err := strconv.ParseFloat(text, 64); err != nil && !errors.Is(err, strconv.ErrRange) {
+			return nil, false
+		}
 	}
 
 	// JSON requires a digit at the start, and forbids leading zeros.
@@ -135,7 +154,12 @@ func (p *jsonParser) group(open byte, path []jsonStep) (*jsonNode, bool) {
 	if open == '{' {
 		kind, shut = jsonObject, '}'
 	}
-	n := p.node(kind, "")
+	var n *jsonNode
+	if kind == jsonObject && len(path) > 0 && !p.skipping {
+		n = newObjectOfOne()
+	} else {
+		n = p.node(kind, "")
+	}
 	p.i++
 
 	// The name of a member is looked up in each element of an array, so there it does not use up a step.
@@ -197,12 +221,11 @@ func (p *jsonParser) str(quote byte) (string, bool) {
 	p.i++
 	from := p.i
 	// A string without escapes needs no copy.
-	for p.i < len(p.s) && p.s[p.i] != quote && p.s[p.i] != '\\' {
-		if p.s[p.i] < 0x20 {
-			return "", false
-		}
-		p.i++
+	s, end := p.s, from
+	for end < len(s) && s[end] != quote && s[end] != '\\' && s[end] >= 0x20 {
+		end++
 	}
+	p.i = end
 
 	if p.i < len(p.s) && p.s[p.i] == quote {
 		p.i++
@@ -341,6 +364,8 @@ func (n *jsonNode) plain() column.Datum {
 		return column.NullDatum
 	case jsonString:
 		return column.Str(n.text)
+	case jsonNumber:
+		return column.Str(n.number())
 	}
 	var b strings.Builder
 	n.write(&b)

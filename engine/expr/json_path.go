@@ -131,6 +131,17 @@ func bindGetJSON(name string, args []Expr) (Expr, error) {
 
 // textAt returns the result of get_json_object for a path.
 func (n *jsonNode) textAt(path []jsonStep) column.Datum {
+	// Most paths only lead through objects, and need no lists of matches.
+	for ; len(path) > 0 && path[0].index == stepMember && n.kind == jsonObject; path = path[1:] {
+		n = n.member(path[0].key)
+		if n == nil {
+			return column.NullDatum
+		}
+	}
+	if len(path) == 0 {
+		return n.plain()
+	}
+
 	found, several := n.find(path)
 	switch {
 	case len(found) == 0:

@@ -192,7 +192,18 @@ func (e *scalar) evalRow(ctx *Context, out *column.Column, cols []*column.Column
 			row[j] = column.NullDatum
 			continue
 		}
-		row[j] = c.Datum(i)
+
+		// Setting one field is much faster than copying a whole Datum. No function writes to its arguments.
+		switch d := &row[j]; c.Type.Kind.Storage() {
+		case column.StoreI64:
+			d.Null = false
+			d.I = c.I64[i]
+		case column.StoreF64:
+			d.Null = false
+			d.F = c.F64[i]
+		default:
+			*d = c.Datum(i)
+		}
 	}
 
 	e.compute(ctx, out, row, i)
