@@ -3,10 +3,11 @@ package analyze
 import (
 	"slices"
 
-	"signalbox/engine/agg"
+	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // This file has the features of PostgreSQL and TimescaleDB that go beyond scalar functions. They only apply to a query
@@ -57,14 +58,14 @@ func (b *binder) prefersInput(e *sql.Ident) bool {
 }
 
 // These are the names of the calls and windows that a Dialect writes into a query for the analyser. The dialect must be
-// able to bind SetOf, Gapfill and gapfillRows.
+// able to bind SetOf, Gapfill and gapfillBuckets.
 const (
 	// SetOf(array) returns a row for each element. Several in one select list advance together.
 	SetOf = "dialect.set_of"
 	// Gapfill(bucket, all buckets) is a grouping key that equals bucket. Missing buckets get a row of NULL aggregates.
 	Gapfill = "dialect.gapfill"
-	// gapfillRows(rows, all buckets) completes an array of structs whose first field is the bucket.
-	gapfillRows = "dialect.gapfill_rows"
+	// gapfillBuckets(bucket, all buckets) is a constant array of the buckets, distinct and ascending.
+	gapfillBuckets = "dialect.gapfill_buckets"
 	// GapfillBucket() is the bucket of the current row.
 	GapfillBucket = "dialect.gapfill_bucket"
 	// GapfillBefore and GapfillAfter are windows from the current bucket to the start and to the end of its series.
@@ -121,20 +122,21 @@ func (s *selection) gapfill() {
 		return
 	}
 
-	// The other grouping keys identify a series. The bucket and the aggregates are its values.
+	// The other grouping keys identify a series.
 	pos, bucket := calls[0].Pos, s.gapfillKey(calls)
 	var series []int
-	values := []int{bucket}
-	for i := range s.b.rel.attrs {
-		if i >= len(s.b.group.cols) {
-			values = append(values, i)
-		} else if i != bucket {
+	for i := range s.b.group.cols {
+		if i != bucket {
 			series = append(series, i)
 		}
 	}
 
 	all := (&binder{a: s.a, clause: "the range of time_bucket_gapfill"}).bind(calls[0].Args[1])
-	s.b.rel = s.b.fillSeries(pos, series, values, all)
+	buckets, _ := expr.Constant(checked(pos)(s.a.dialect.Call(gapfillBuckets, s.b.rel.column(bucket), all)))
+	n := &plan.FillGaps{Input: s.b.rel.node, Series: series, Bucket: bucket}
+	n.Buckets = lists.Map(buckets.L, func(d column.Datum) int64 { return d.I })
+	s.a.mark(n, pos)
+	s.b.rel = s.b.rel.over(n)
 	for _, c := range callsNamed(GapfillBucket, s.expressions()) {
 		s.b.calls[c] = s.b.rel.column(bucket)
 	}
@@ -167,45 +169,4 @@ func (s *selection) gapfillKey(calls []*sql.Call) (key int) {
 		key = at
 	}
 	return key
-}
-
-// fillSeries collects the value columns of each series, completes them and expands them again in the same layout.
-// Without series keys the collection is a global aggregate, so an empty input still yields every bucket.
-func (b *binder) fillSeries(pos sql.Pos, series, values []int, buckets expr.Expr) *rel {
-	in := b.rel
-	var fields []expr.Expr
-	var more []attr
-	for _, at := range values {
-		fields = append(fields, stringLiteral(ordinalName(at)), in.column(at))
-		more = append(more, in.attrs[at])
-	}
-
-	var collect plan.AggCall
-	var err error
-	row := call(pos, "named_struct", fields...)
-	collect.Func, collect.Args, err = agg.Lookup("collect_list", []expr.Expr{row}, agg.Options{})
-	check(pos, err)
-	collect.Key = collect.Text(nil)
-
-	n := &plan.Aggregate{Input: in.node, Window: -1, EventKey: -1, Calls: []plan.AggCall{collect}}
-	grouped := &rel{node: n}
-	for _, at := range series {
-		n.Keys = append(n.Keys, in.column(at))
-		grouped.attrs = append(grouped.attrs, in.attrs[at])
-	}
-	grouped.attrs = append(grouped.attrs, attr{typ: collect.Func.Result()})
-	n.Out = grouped.schema(-1)
-	b.a.mark(n, pos)
-
-	rows := b.call(pos, gapfillRows, grouped.column(len(series)), buckets)
-	filled := b.a.exploded(grouped, &plan.Explode{Array: rows, Inline: true}, pos, more...)
-
-	exprs := make([]expr.Expr, in.width())
-	for i, at := range series {
-		exprs[at] = filled.column(i)
-	}
-	for i, at := range values {
-		exprs[at] = filled.column(grouped.width() + i)
-	}
-	return filled.project(exprs, in.attrs)
 }

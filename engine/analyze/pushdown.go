@@ -1,6 +1,8 @@
 package analyze
 
 import (
+	"slices"
+
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 )
@@ -29,6 +31,12 @@ func push(n plan.Node, conds []expr.Expr) plan.Node {
 		return n
 	case *plan.Aggregate:
 		return pushAggregate(n, conds)
+	case *plan.FillGaps:
+		if len(n.Series) > 0 {
+			below, above := splitByColumns(conds, func(c int) bool { return slices.Contains(n.Series, c) })
+			n.Input = push(n.Input, below)
+			return filtered(n, above)
+		}
 	case *plan.Union:
 		for i := range n.Branches {
 			n.Branches[i] = push(n.Branches[i], append([]expr.Expr(nil), conds...))

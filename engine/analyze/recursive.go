@@ -108,7 +108,7 @@ func isValidStep(n plan.Node, rows *plan.StepRows) bool {
 		if !n.Distinct {
 			return false
 		}
-	case *plan.Limit, *plan.SetOp, *plan.Analytic, *plan.Single, *plan.Sort, *plan.Dedup:
+	case *plan.Limit, *plan.SetOp, *plan.Analytic, *plan.Single, *plan.Sort, *plan.Dedup, *plan.FillGaps:
 		return false
 	case *plan.Join:
 		right := containsLeaf(n.Right, rows)

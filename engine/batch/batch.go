@@ -187,6 +187,8 @@ func (x *run) unary(n plan.Node, in *column.Batch) *column.Batch {
 		return limit(n, in)
 	case *plan.Single:
 		return single(in)
+	case *plan.FillGaps:
+		return x.fillGaps(n, in)
 	case *plan.Recompute:
 		return in
 	case *plan.Analytic:

@@ -327,6 +327,7 @@ func (n *Sort) derive(_ *derivation, in []property.Rows) property.Rows   { retur
 
 func (n *Recompute) derive(d *derivation, _ []property.Rows) property.Rows { return d.newRows(n) }
 func (n *Single) derive(d *derivation, _ []property.Rows) property.Rows    { return d.newRows(n) }
+func (n *FillGaps) derive(d *derivation, _ []property.Rows) property.Rows  { return d.newRows(n) }
 func (n *SetOp) derive(d *derivation, _ []property.Rows) property.Rows     { return d.newRows(n) }
 func (n *Recursive) derive(d *derivation, _ []property.Rows) property.Rows { return d.newRows(n) }
 func (n *StepRows) derive(d *derivation, _ []property.Rows) property.Rows  { return d.newRows(n) }

@@ -297,6 +297,16 @@ type Limit struct {
 // NULLs, a second row is the error SCALAR_SUBQUERY_TOO_MANY_ROWS.
 type Single struct{ Input Node }
 
+// FillGaps adds a row for each of Buckets that a series lacks, with NULL in all other columns. A series is one value of
+// the columns Series; without any, there is one series even if the input is empty. The rows are ordered by series, and
+// then by bucket. Only queries of stored rows support it.
+type FillGaps struct {
+	Input   Node
+	Series  []int
+	Bucket  int     // a column that is stored as an integer
+	Buckets []int64 // distinct and ascending
+}
+
 // Union concatenates inputs of equal types (UNION ALL).
 type Union struct {
 	Branches []Node

@@ -310,6 +310,10 @@ func (n *Recompute) describe([]string) Operator {
 func (n *Single) describe([]string) Operator { return op("Single row") }
 func (n *Union) describe([]string) Operator  { return op("Union all") }
 
+func (n *FillGaps) describe(cols []string) Operator {
+	return op("Fill gaps", part("bucket", "in", namesAt(cols, []int{n.Bucket})...), part("keys", "by", namesAt(cols, n.Series)...))
+}
+
 func (n *SetOp) describe([]string) Operator {
 	return op(map[bool]string{false: "Intersect", true: "Except"}[n.Except], flag("all", n.All))
 }

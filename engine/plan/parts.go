@@ -22,6 +22,7 @@ func (n *Sort) Schema() *column.Schema       { return n.Input.Schema() }
 func (n *Limit) Schema() *column.Schema      { return n.Input.Schema() }
 func (n *Recompute) Schema() *column.Schema  { return n.Input.Schema() }
 func (n *Single) Schema() *column.Schema     { return n.Input.Schema() }
+func (n *FillGaps) Schema() *column.Schema   { return n.Input.Schema() }
 func (n *Union) Schema() *column.Schema      { return n.Out }
 func (n *SetOp) Schema() *column.Schema      { return n.Left.Schema() }
 func (n *Analytic) Schema() *column.Schema   { return n.Out }
@@ -53,6 +54,13 @@ func (n *Limit) parts(p *parts) rule {
 
 func (n *Single) parts(p *parts) rule {
 	p.node(&n.Input)
+	return n
+}
+
+func (n *FillGaps) parts(p *parts) rule {
+	p.node(&n.Input)
+	p.columns(n.Series...)
+	p.columns(n.Bucket)
 	return n
 }
 

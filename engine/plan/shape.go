@@ -198,6 +198,10 @@ func (n *Recursive) shape(d *derivation, in []property.Shape) property.Shape {
 	return d.widen(property.Shape{Kind: in[0].Kind}, n)
 }
 
+func (n *FillGaps) shape(d *derivation, in []property.Shape) property.Shape {
+	return d.widen(property.Shape{Kind: in[0].Kind}, n)
+}
+
 func (n *StepRows) shape(d *derivation, _ []property.Shape) property.Shape {
 	return d.widen(property.Shape{}, n)
 }

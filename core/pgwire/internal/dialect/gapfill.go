@@ -11,6 +11,7 @@ import (
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // This file implements TimescaleDB's gap filling. time_bucket_gapfill becomes the grouping key analyze.Gapfill, for
@@ -36,11 +37,11 @@ func gapfillFunctions() []Function {
 		withOrigin(internal,
 			def("gapfill(any, any) any", firstArgument),
 			def("gapfill_bucket() any", misplaced),
-			// gapfill.range only carries its arguments to gapfillRows: the width, the time zone, and pairs of a
+			// gapfill.range only carries its arguments to gapfillBuckets: the width, the time zone, and pairs of a
 			// comparison operator and a bound.
 			def("gapfill.range(any...) bool", nullable(func(row, []datum) datum { return null })),
-			def("gapfill_rows(anyarray, any) anyarray", gapfillRows),
-			def("gapfill.line(bucket any, before any, after any) any", interpolation),
+			def("gapfill_buckets(any, any) any", gapfillBuckets),
+			def("gapfill.line(bucket any, x0 any, y0 any, x1 any, y1 any) any", interpolation),
 		),
 	)
 }
@@ -198,37 +199,12 @@ func isConstant(e sql.Expr) bool {
 	return constant
 }
 
-// gapfillRows adds a row for each missing bucket of a series, and sorts the rows by bucket. Each row is a struct whose
-// first field is the bucket.
-func gapfillRows(c *call) expr.Expr {
-	fields := c.result.Elem.Fields
-	buckets := c.allBuckets(fields[0].Type, c.args[1].Children())
-	c.args = c.args[:1]
-	return c.evaluate(propagateNulls, func(r row, a []datum) datum {
-		rows := slices.Clone(a[0].L)
-		present := map[int64]bool{}
-		for _, have := range rows {
-			if !have.L[0].Null {
-				present[have.L[0].I] = true
-			}
-		}
-
-		if len(buckets)*len(fields)*datumBytes > expr.MaxRowCost {
-			panic(expr.ErrRowCost)
-		}
-
-		for _, start := range buckets {
-			if !present[start] {
-				gap := slices.Repeat([]datum{null}, len(fields))
-				gap[0] = column.I64(start)
-				present[start] = true
-				rows = append(rows, datum{L: gap})
-			}
-		}
-
-		slices.SortFunc(rows, func(x, y datum) int { return cmp.Compare(x.L[0].I, y.L[0].I) })
-		return datum{L: rows}
-	})
+// gapfillBuckets returns a constant array of all buckets in a range, which have the type of the first argument.
+func gapfillBuckets(c *call) expr.Expr {
+	t := c.args[0].Type()
+	starts := c.allBuckets(t, c.args[1].Children())
+	slices.Sort(starts) // A change of the clocks can repeat a bucket.
+	return expr.NewLiteral(column.ArrayOf(t), datum{L: lists.Map(slices.Compact(starts), column.I64)})
 }
 
 // allBuckets returns the start of every bucket in a range. tuple has the arguments of gapfill.range: the width, the
@@ -294,12 +270,11 @@ func (b *binder) allBuckets(t column.Type, tuple []expr.Expr) (out []int64) {
 	return out
 }
 
-// nearest returns an expression for the struct (bucket, value) of the closest row in a window for which cond holds.
+// nearest returns an expression for the value in the closest row of a window for which cond holds, even if it is NULL.
+// It relies on max_by, which skips rows whose key is NULL, and prefers the last of equal keys.
 func nearest(pos sql.Pos, window string, cond, value sql.Expr) sql.Expr {
-	bucket := &sql.Call{Pos: pos, Name: analyze.GapfillBucket}
-	point := &sql.Call{Pos: pos, Name: "named_struct", Args: []sql.Expr{stringNode("bucket"), bucket, stringNode("value"), value}}
-	chosen := &sql.Case{Pos: pos, Whens: []sql.When{{Cond: cond, Then: point}}}
-	return &sql.Call{Pos: pos, Name: "last", Args: []sql.Expr{chosen}, Nulls: "ignore", Over: &sql.WindowSpec{Pos: pos, Ref: window}}
+	key := &sql.Case{Pos: pos, Whens: []sql.When{{Cond: cond, Then: cond}}}
+	return &sql.Call{Pos: pos, Name: "max_by", Args: []sql.Expr{value, key}, Over: &sql.WindowSpec{Pos: pos, Ref: window}}
 }
 
 // hasReadings returns a condition that is false in the rows that gap filling adds, where even count(*) is NULL.
@@ -317,27 +292,29 @@ func locf(c *sql.Call) *sql.Call {
 		counts = &sql.Binary{Pos: c.Pos, Op: "and", L: counts, R: &sql.Unary{Pos: c.Pos, Op: "not", X: skipped}}
 	}
 
-	before := nearest(c.Pos, analyze.GapfillBefore, counts, args["value"])
-	found := &sql.IsNull{Pos: c.Pos, X: before, Not: true}
-	value := &sql.Field{Pos: c.Pos, X: before, Name: "value"}
-	carried := &sql.Case{Pos: c.Pos, Whens: []sql.When{{Cond: found, Then: value}}, Else: args["prev"]}
+	carried := nearest(c.Pos, analyze.GapfillBefore, counts, args["value"])
+	if l, ok := args["prev"].(*sql.Literal); args["prev"] != nil && !(ok && l.Kind == sql.LitNull) {
+		found := nearest(c.Pos, analyze.GapfillBefore, counts, counts)
+		carried = &sql.Case{Pos: c.Pos, Whens: []sql.When{{Cond: found, Then: carried}}, Else: args["prev"]}
+	}
 	return &sql.Call{Pos: c.Pos, Name: "coalesce", Args: []sql.Expr{carried}}
 }
 
 // interpolate rewrites a call of interpolate as gapfill.line over the nearest buckets with readings on both sides.
 func interpolate(c *sql.Call) *sql.Call {
 	value := tableCall(c.Pos, "type.argument", arguments(c, 0)["value"], stringNode("anynumber"), stringNode("interpolate"))
-	return tableCall(c.Pos, "gapfill.line", &sql.Call{Pos: c.Pos, Name: analyze.GapfillBucket},
-		nearest(c.Pos, analyze.GapfillBefore, hasReadings(c.Pos), value),
-		nearest(c.Pos, analyze.GapfillAfter, hasReadings(c.Pos), value))
+	bucket := &sql.Call{Pos: c.Pos, Name: analyze.GapfillBucket}
+	args := []sql.Expr{bucket}
+	for _, window := range []string{analyze.GapfillBefore, analyze.GapfillAfter} {
+		args = append(args, nearest(c.Pos, window, hasReadings(c.Pos), bucket), nearest(c.Pos, window, hasReadings(c.Pos), value))
+	}
+	return tableCall(c.Pos, "gapfill.line", args...)
 }
 
 // interpolation implements gapfill.line: the value at a bucket on the straight line from (x0, y0) to (x1, y1).
 func interpolation(c *call) expr.Expr {
-	x0 := expr.NewField(c.args[1], 0)
-	y0 := expr.NewField(c.args[1], 1)
-	x1 := expr.NewField(c.args[2], 0)
-	y1 := expr.NewField(c.args[2], 1)
+	x0, y0 := c.args[1], c.args[2]
+	x1, y1 := c.args[3], c.args[4]
 
 	// The values in a are the bucket, x0, x1, y0 and y1. Each y is weighted by the bucket's distance from the other
 	// point.
