@@ -1,7 +1,6 @@
 package pgwire
 
 import (
-	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -16,6 +15,9 @@ type copyFormat struct {
 	format                         string // text, csv or binary
 	delimiter, null, quote, escape string
 	header, forceQuote             bool
+
+	// special marks the bytes that make a field of CSV need quotes, or that the text format escapes.
+	special [256]bool
 }
 
 // code returns the protocol's format code, which is text for CSV too.
@@ -141,6 +143,14 @@ func newCopyFormat(options map[string]string) (*copyFormat, error) {
 	if strings.Contains("\r\n\\.abcdefghijklmnopqrstuvwxyz0123456789"+f.quote+f.null, f.delimiter) {
 		return nil, refusal(stateInvalidParameterValue, "the delimiter of COPY cannot be %q", f.delimiter)
 	}
+
+	special := f.delimiter + escapedBytes
+	if f.format == "csv" {
+		special = f.delimiter + f.quote + "\r\n"
+	}
+	for _, c := range []byte(special) {
+		f.special[c] = true
+	}
 	return f, nil
 }
 
@@ -220,26 +230,38 @@ func appendBinaryRow(dst []byte, values [][]byte) []byte {
 // appendCSV appends a CSV field, and quotes it if necessary. alone is set if it is the only field of its row.
 func (f *copyFormat) appendCSV(dst, v []byte, alone bool) []byte {
 	ambiguous := string(v) == f.null || (alone && string(v) == `\.`) // a line with only \. marks the end of the data
-	if !f.forceQuote && !ambiguous && !bytes.ContainsAny(v, f.delimiter+f.quote+"\r\n") {
+	if !f.forceQuote && !ambiguous && !f.hasSpecial(v) {
 		return append(dst, v...)
 	}
 
 	dst = append(dst, f.quote...)
+	quote, escape := f.quote[0], f.escape[0]
 	for _, c := range v {
-		if c == f.quote[0] || c == f.escape[0] {
-			dst = append(dst, f.escape...)
+		if c == quote || c == escape {
+			dst = append(dst, escape)
 		}
 		dst = append(dst, c)
 	}
-	return append(dst, f.quote...)
+	return append(dst, quote)
 }
+
+func (f *copyFormat) hasSpecial(v []byte) bool {
+	return slices.ContainsFunc(v, func(c byte) bool { return f.special[c] })
+}
+
+// escapedBytes are the bytes that the text format writes as a backslash and the letter at the same index of escapeLetters.
+const escapedBytes, escapeLetters = "\b\f\n\r\t\v\\", `bfnrtv\`
 
 // appendEscaped appends a field in the text format, which escapes control characters, backslashes and the delimiter
 // with a backslash. For example, a tab becomes \t.
 func (f *copyFormat) appendEscaped(dst, v []byte) []byte {
+	if !f.hasSpecial(v) {
+		return append(dst, v...)
+	}
+
 	for _, c := range v {
-		if at := strings.IndexByte("\b\f\n\r\t\v\\", c); at >= 0 {
-			dst = append(dst, '\\', `bfnrtv\`[at])
+		if at := strings.IndexByte(escapedBytes, c); at >= 0 {
+			dst = append(dst, '\\', escapeLetters[at])
 		} else if c == f.delimiter[0] {
 			dst = append(dst, '\\', c)
 		} else {

@@ -122,11 +122,11 @@ func (x *session) eachRow(p *portal, n int, send func(values [][]byte)) error {
 	}
 	defer p.result.release()
 
-	writers := make([]valueWriter, len(rows.Cols))
+	writers := make([]cellWriter, len(rows.Cols))
 	values := make([][]byte, len(rows.Cols))
 	buffers := make([][]byte, len(rows.Cols))
 	for i, f := range rows.Schema.Fields {
-		if writers[i], err = writerOf(f.Type, formatOf(p.formats, i), x.settings.zone); err != nil {
+		if writers[i], err = cellWriterOf(rows.Cols[i], f.Type, formatOf(p.formats, i), x.settings.zone); err != nil {
 			return fmt.Errorf("column %s: %w", f.Name, err)
 		}
 		buffers[i] = []byte{} // not nil, so that an empty value differs from NULL
@@ -137,7 +137,7 @@ func (x *session) eachRow(p *portal, n int, send func(values [][]byte)) error {
 		for i, c := range rows.Cols {
 			values[i] = nil
 			if c != nil && !c.IsNull(p.next) {
-				buffers[i] = writers[i](buffers[i][:0], c.Datum(p.next))
+				buffers[i] = writers[i](buffers[i][:0], p.next)
 				values[i] = buffers[i]
 				size += len(buffers[i])
 			}

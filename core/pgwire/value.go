@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/big"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -66,6 +67,32 @@ func writerOf(t column.Type, format int16, zone *time.Location) (valueWriter, er
 		return nil, refusal(stateInvalidParameterValue, "there is no format %d", format)
 	}
 	return binaryOf(t, zone), nil
+}
+
+// cellWriter appends the value in a row of a column, which is not NULL.
+type cellWriter func(dst []byte, row int) []byte
+
+// cellWriterOf is writerOf for a column. It writes the text of the most common types without boxing them.
+func cellWriterOf(c *column.Column, t column.Type, format int16, zone *time.Location) (cellWriter, error) {
+	write, err := writerOf(t, format, zone)
+	boxed := func(dst []byte, row int) []byte { return write(dst, c.Datum(row)) }
+
+	switch {
+	case format != pgtype.TextFormatCode:
+	case t.Kind == column.String:
+		return func(dst []byte, row int) []byte { return append(dst, c.Str(row)...) }, nil
+	case t.Kind.IsIntegral():
+		return func(dst []byte, row int) []byte { return strconv.AppendInt(dst, c.I64[row], 10) }, nil
+	case t.Kind == column.Double:
+		return func(dst []byte, row int) []byte {
+			// PostgreSQL writes these magnitudes without an exponent.
+			if size := math.Abs(c.F64[row]); 1e-4 <= size && size < 1e15 {
+				return strconv.AppendFloat(dst, c.F64[row], 'f', -1, 64)
+			}
+			return boxed(dst, row)
+		}, nil
+	}
+	return boxed, err
 }
 
 // postgresEpochDays is PostgreSQL's epoch, 2000-01-01, in days since 1970-01-01.
