@@ -244,6 +244,7 @@ type tableWriter struct {
 	lines
 	held   [][]string // the header and the rows that wait for the widths
 	widths []int      // nil until the held rows are written
+	cell   []byte     // scratch space for one value
 }
 
 func newTable(l lines) *tableWriter {
@@ -256,15 +257,14 @@ func newTable(l lines) *tableWriter {
 
 func (t *tableWriter) Write(b *column.Batch, rows []int32) error {
 	return each(b, rows, func(i int) error {
-		cells := make([]string, len(b.Cols))
-		for j, f := range b.Schema.Fields {
-			cells[j] = text.Visible(text.Of(f.Type, row.Cell(b, j, i)))
-		}
-
 		if t.widths != nil {
-			return t.line(cells)
+			return t.line(func(dst []byte, j int) []byte { return appendVisible(dst, b, j, i) })
 		}
 
+		cells := make([]string, len(b.Cols))
+		for j := range cells {
+			cells[j] = string(appendVisible(nil, b, j, i))
+		}
 		t.held = append(t.held, cells)
 		if len(t.held) > maxTableRows {
 			return t.writeHeld()
@@ -294,7 +294,7 @@ func (t *tableWriter) writeHeld() error {
 	}
 
 	for _, cells := range slices.Insert(t.held, 1, rule) {
-		if err := t.line(cells); err != nil {
+		if err := t.line(func(dst []byte, j int) []byte { return append(dst, cells[j]...) }); err != nil {
 			return err
 		}
 	}
@@ -302,23 +302,46 @@ func (t *tableWriter) writeHeld() error {
 	return nil
 }
 
-// line writes one row, with numbers aligned to the right and everything else to the left.
-func (t *tableWriter) line(cells []string) error {
+// line writes one row, with numbers aligned to the right and everything else to the left. appendCell gives the text of
+// a column.
+func (t *tableWriter) line(appendCell func(dst []byte, j int) []byte) error {
 	t.buf = t.buf[:0]
-	for i, c := range cells {
-		if i > 0 {
+	for j, width := range t.widths {
+		if j > 0 {
 			t.buf = append(t.buf, "  "...)
 		}
-		pad := strings.Repeat(" ", max(0, t.widths[i]-utf8.RuneCountInString(c)))
+
+		t.cell = appendCell(t.cell[:0], j)
+		pad := width - utf8.RuneCount(t.cell)
 		switch {
-		case t.schema.Fields[i].Type.Kind.IsNumeric():
-			c = pad + c
-		case i < len(cells)-1:
-			c += pad
+		case t.schema.Fields[j].Type.Kind.IsNumeric():
+			t.buf = append(appendSpaces(t.buf, pad), t.cell...)
+		case j < len(t.widths)-1:
+			t.buf = appendSpaces(append(t.buf, t.cell...), pad)
+		default:
+			t.buf = append(t.buf, t.cell...)
 		}
-		t.buf = append(t.buf, c...)
 	}
 
-	_, err := t.w.Write(append(t.buf, '\n'))
+	t.buf = append(t.buf, '\n')
+	_, err := t.w.Write(t.buf)
 	return err
+}
+
+func appendSpaces(dst []byte, n int) []byte {
+	const spaces = "                                "
+	for ; n > 0; n -= len(spaces) {
+		dst = append(dst, spaces[:min(n, len(spaces))]...)
+	}
+	return dst
+}
+
+// appendVisible appends the value in column j and row i, with its control characters escaped.
+func appendVisible(dst []byte, b *column.Batch, j, i int) []byte {
+	from := len(dst)
+	dst = text.Append(dst, b.Schema.Fields[j].Type, row.Cell(b, j, i))
+	if slices.ContainsFunc(dst[from:], func(c byte) bool { return c < ' ' || c > '~' }) {
+		return append(dst[:from], text.Visible(string(dst[from:]))...)
+	}
+	return dst
 }
