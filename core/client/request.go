@@ -116,6 +116,9 @@ func (c *Client) send(ctx context.Context, node string, r Request, into any) (ma
 		return false, errcode.Errorf(errcode.Invalid, "%w", err)
 	}
 	req.Header.Set("Content-Type", r.ContentType)
+	if _, isText := into.(*Text); isText && isLoopback(req.URL.Hostname()) {
+		req.Header.Set("Accept-Encoding", "identity") // Compressing a large result takes longer than computing it.
+	}
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
