@@ -54,8 +54,11 @@ func (b *Block) Times(declared ...*column.Schema) (readings int, times engine.Pe
 // In reports whether the block has entries of one of the gaps.
 func (b *Block) In(gaps []Gap) bool { return slices.ContainsFunc(gaps, b.overlaps) }
 
-// BlocksRead counts the blocks that readers have decoded whole since the store was opened.
+// BlocksRead counts the blocks that readers have decoded into entries since the store was opened.
 func (s *Store) BlocksRead() uint64 { return s.blocksRead.Load() }
+
+// BytesRead counts the bytes that views have read from files since the store was opened.
+func (s *Store) BytesRead() uint64 { return s.bytesRead.Load() }
 
 // Before returns a view without the tombstones whose UpTo is g.UpTo or later, so that the entries of g still show the
 // readings that these delete. It returns nil if a sweep may have removed those readings already.

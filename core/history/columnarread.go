@@ -394,9 +394,9 @@ func (s *selection) rank(rows int) {
 	}
 }
 
-// expand turns a columnar block back into batches. It decodes only the streams and columns that a asks for.
-func (e *encoded) expand(a *Ask) (*block, error) {
-	c, data, err := openColumnar(bytes.NewReader(e.body), &e.head)
+// expand turns a columnar block back into batches. It reads only the streams and columns that a asks for.
+func expand(body io.ReaderAt, h *head, a *Ask) (*block, error) {
+	c, data, err := openColumnar(body, h)
 	if err != nil {
 		return nil, err
 	}
@@ -408,6 +408,7 @@ func (e *encoded) expand(a *Ask) (*block, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.applyHead(h)
 
 	// Each shape becomes a group. members lists the positions of its rows within their union, which is in log order.
 	members := make([][]int32, len(c.shapes))
@@ -431,7 +432,15 @@ func (e *encoded) expand(a *Ask) (*block, error) {
 		rows := &column.Batch{Schema: s.schema, Cols: make([]*column.Column, len(s.schema.Fields)), Len: len(members[i])}
 		b.groups = append(b.groups, &group{rows: rows})
 	}
+
+	wanted := make([]bool, len(c.sorted))
+	for g, isWanted := range b.wantedGroups(a) {
+		wanted[c.shapes[g].sorted] = wanted[c.shapes[g].sorted] || isWanted
+	}
 	for i := range c.sorted {
+		if !wanted[i] {
+			continue
+		}
 		err := c.sorted[i].eachColumn(data, a, func(name string, values *column.Column) {
 			for g, s := range c.shapes {
 				if at := s.schema.Ordinal(name); s.sorted == i && at >= 0 {
@@ -449,10 +458,6 @@ func (e *encoded) expand(a *Ask) (*block, error) {
 
 // eachColumn calls use with each column that a asks for, and with the event time. The values are in log order.
 func (t *sortedRows) eachColumn(data io.ReaderAt, a *Ask, use func(name string, values *column.Column)) error {
-	if !a.stream(t.schema.Name) {
-		return nil
-	}
-
 	var all selection
 	if err := all.choose(data, t, t.pages(), nil); err != nil {
 		return err

@@ -80,6 +80,7 @@ type Store struct {
 	done      chan struct{} // closed when writeLoop ends
 
 	blocksRead atomic.Uint64
+	bytesRead  atomic.Uint64
 	fsync      func(*os.File) error // tests observe it
 
 	// rewriting allows only one compaction, expiry or sweep at a time.

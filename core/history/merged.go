@@ -33,8 +33,6 @@ type Stride struct {
 	Alone func(time int64) bool
 	// FrontiersFrom is the log time before which frontiers may be left out.
 	FrontiersFrom int64
-	// SkipImported leaves out imported readings.
-	SkipImported bool
 
 	streams []*strideStream
 }
@@ -65,21 +63,39 @@ func (s *Stride) stream(name string) *strideStream {
 // engine.StreamBatch.Parts.
 func (v *View) Merged(a Ask, s *Stride, use func(*engine.Input) error) error {
 	m := &merger{stride: s, use: use}
-	return v.replay(a, func(a Ask, x *blockRef, after uint64) (err error) {
-		mayBeLate := func(span Span) bool { return a.stream(span.Stream) && span.Min < x.head.to-s.Lateness }
-		if s.Combine && s.SkipImported && slices.ContainsFunc(x.head.streams, mayBeLate) {
-			a.Columns = nil // $late shows whole readings
-		}
-		a.noFrontiers = x.head.to < s.FrontiersFrom
-
-		if m.reader, err = v.reader(&a, x); err != nil {
-			return err
-		}
-		if err := m.unite(); err != nil {
-			return err
-		}
-		return m.walk(Gap{after, a.entries().UpTo})
+	return v.replay(a, func(a Ask, x *blockRef, after uint64) error {
+		return m.passBlock(v, a, x, Gap{after, a.entries().UpTo})
 	})
+}
+
+// passBlock passes on the wanted entries of a block.
+//
+// Whether a reading may be late shows only once the event times are decoded, so a.WholeIfLate can take a second read.
+// Late readings tend to recur, so the block after one that had some is read with all columns at once.
+func (m *merger) passBlock(v *View, a Ask, x *blockRef, wanted Gap) error {
+	s := m.stride
+	a.noFrontiers = x.head.to < s.FrontiersFrom
+	old := func(span Span) bool { return a.stream(span.Stream) && span.Min < x.head.to-s.Lateness }
+	wholeIfLate := a.WholeIfLate && s.Combine && slices.ContainsFunc(x.head.streams, old)
+	if wholeIfLate && m.late {
+		a.Columns = nil
+	}
+
+	if err := m.open(v, &a, x); err != nil {
+		return err
+	}
+	alone, err := m.isolate(wanted)
+	if err != nil {
+		return err
+	}
+
+	if wholeIfLate && m.late && a.Columns != nil {
+		a.Columns = nil
+		if err := m.open(v, &a, x); err != nil {
+			return err
+		}
+	}
+	return m.walk(wanted, alone)
 }
 
 // merger turns the entries of one block after another into inputs for use. It accumulates the next input in in, until
@@ -91,6 +107,8 @@ type merger struct {
 
 	// groups is parallel to the groups of the current block.
 	groups []mergedGroup
+	// late is set if the block that isolate saw last may have a late reading.
+	late bool
 
 	in engine.Input
 	// runs lists the merged batches of in. Its spare capacity holds runs for reuse.
@@ -104,7 +122,7 @@ type merger struct {
 
 // mergedGroup is a group of the current block, with its place in a union.
 type mergedGroup struct {
-	// source is nil if the group's stream is not asked for.
+	// source is nil if no batch of the group is asked for.
 	*source
 	stream *strideStream
 	// united holds the rows of the whole union, in log order.
@@ -124,12 +142,17 @@ type mergedRun struct {
 	rows     part
 }
 
-// unite decodes the wanted groups of the current block, and combines them into unions.
-func (m *merger) unite() error {
+// open makes x the current block. It decodes the wanted groups, and combines them into unions.
+func (m *merger) open(v *View, a *Ask, x *blockRef) (err error) {
+	if m.reader, err = v.reader(a, x); err != nil {
+		return err
+	}
+
 	var list unions
+	wanted := m.block.wantedGroups(m.ask)
 	m.groups = make([]mergedGroup, len(m.block.groups))
 	for i, g := range m.block.groups {
-		if !m.ask.stream(g.stream()) {
+		if !wanted[i] {
 			continue
 		}
 		if err := g.load(&m.decode, m.ask.Columns); err != nil {
@@ -175,14 +198,9 @@ func (u *union) batch(a *Ask) *column.Batch {
 	return b
 }
 
-// walk passes on the wanted entries of the current block, combining them where that is allowed.
-func (m *merger) walk(wanted Gap) error {
+// walk passes on the wanted entries of the current block, combining those that need not stay alone.
+func (m *merger) walk(wanted Gap, alone []bool) (err error) {
 	b := m.block
-	alone, err := m.isolate(wanted)
-	if err != nil {
-		return err
-	}
-
 	marks := b.batches
 	certified := b.certified
 	frontiers := b.frontiers.marks
@@ -226,13 +244,14 @@ func (m *merger) walk(wanted Gap) error {
 
 // isolate reports for each entry of the block whether it must not be combined with others. A query judges a reading by
 // the watermark of one or two entries earlier. Therefore an entry that may have a late reading stays alone, and so does
-// the entry before it.
+// the entry before it. isolate also sets m.late.
 func (m *merger) isolate(wanted Gap) ([]bool, error) {
 	b := m.block
 	alone := slices.Repeat([]bool{!m.stride.Combine}, len(b.entries))
 	if !m.stride.Combine {
 		return alone, nil
 	}
+	m.late = false
 
 	// A second reader looks ahead at the event times, without moving the merger's own reader.
 	ask := Ask{Streams: m.ask.Streams, Columns: []string{}}
@@ -248,6 +267,7 @@ func (m *merger) isolate(wanted Gap) ([]bool, error) {
 				return nil, err
 			}
 			critical = critical || late
+			m.late = m.late || late
 		}
 
 		for _, c := range certified[:e.certified] {
@@ -312,10 +332,7 @@ func (m *merger) mayBeLate(r *reader, b *batchMark, wanted bool) (bool, error) {
 
 // skips reports whether a batch is left out, because its group is not asked for or because it is imported.
 func (m *merger) skips(b *batchMark) bool {
-	if b.group >= 0 && m.groups[b.group].source == nil {
-		return true
-	}
-	return m.stride.SkipImported && b.origin >= 0 && imported(&m.block.origins[b.origin])
+	return (b.group >= 0 && m.groups[b.group].source == nil) || m.ask.skips(m.block, b)
 }
 
 func imported(o *engine.Origin) bool { return (&engine.StreamBatch{Origin: *o}).Imported() }

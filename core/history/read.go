@@ -42,6 +42,10 @@ type Ask struct {
 	Needed func(newest int64) bool
 	// Skip reports whether Entries and Merged leave out the block with this Block.UpTo. It may be nil.
 	Skip func(upTo uint64) bool
+	// SkipImported makes Entries and Merged leave out imported readings.
+	SkipImported bool
+	// WholeIfLate makes Merged return all columns of a reading that may be late, because $late shows whole readings.
+	WholeIfLate bool
 	// SplitAtTables keeps Merged from combining entries across a version of a static table, as Tables does.
 	SplitAtTables bool
 
@@ -71,6 +75,25 @@ func (a *Ask) stream(name string) bool {
 func (a *Ask) column(f column.Field) bool {
 	named := slices.ContainsFunc(a.Columns, func(name string) bool { return strings.EqualFold(name, f.Name) })
 	return a.Columns == nil || named || (a.Also != nil && a.Also(f))
+}
+
+// skips reports whether a leaves out a batch of b because it is imported.
+func (a *Ask) skips(b *block, m *batchMark) bool {
+	return a.SkipImported && m.origin >= 0 && imported(&b.origins[m.origin])
+}
+
+// wantedGroups reports for each group whether it has a batch that a asks for.
+func (b *block) wantedGroups(a *Ask) []bool {
+	wanted := make([]bool, len(b.groups))
+	for i := range b.batches {
+		if m := &b.batches[i]; m.group >= 0 && !wanted[m.group] {
+			wanted[m.group] = !a.skips(b, m)
+		}
+	}
+	for i, g := range b.groups {
+		wanted[i] = wanted[i] && a.stream(g.stream())
+	}
+	return wanted
 }
 
 // errEnough ends a walk over the blocks early. It is not a failure.
@@ -323,9 +346,14 @@ func (r *reader) flush(use func(*engine.StreamBatch) error) error {
 	return use(&engine.StreamBatch{Stream: rows.Schema.Name, Rows: rows})
 }
 
-// batch decodes the next batch and moves past it. It returns nil if the batch's stream is not wanted. k selects the
+// batch decodes the next batch and moves past it. It returns nil if the batch is not wanted. k selects the
 // buffer to use: batches with different k, such as those of one entry, stay valid at the same time.
 func (r *reader) batch(m *batchMark, k int) (*engine.StreamBatch, error) {
+	if r.ask.skips(r.block, m) {
+		r.skip(m)
+		return nil, nil
+	}
+
 	x := &engine.StreamBatch{First: int(m.first), Received: m.received, Replayed: m.replayed}
 	if m.origin >= 0 {
 		x.Origin = r.block.origins[m.origin]

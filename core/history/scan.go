@@ -224,10 +224,15 @@ func (s *scan) batchOf(l *layout) (b *column.Batch, columns []int) {
 
 // open finds the readings of the stream in a columnar block.
 func (s *scan) open(x *blockRef) (t *sortedRows, data io.ReaderAt, err error) {
-	c, data, err := openColumnar(io.NewSectionReader(x.segment.file, x.at+x.size-x.body, x.body), &x.head)
+	body, err := s.view.body(x)
 	if err != nil {
 		return nil, nil, err
 	}
+	c, data, err := openColumnar(body, &x.head)
+	if err != nil {
+		return nil, nil, err
+	}
+
 	list := slices.DeleteFunc(c.sorted, func(t sortedRows) bool { return !s.ask.stream(t.schema.Name) })
 	if len(list) != 1 || !s.mergeable(&list[0].layout) {
 		return nil, nil, errUnmerged

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -89,11 +90,9 @@ func (b *block) encoded() (e encoded, err error) {
 // decode decodes a block of either format. It may leave out the rows and columns that a does not ask for.
 func (e *encoded) decode(a *Ask) (b *block, err error) {
 	if e.head.contents > 0 {
-		b, err = e.expand(a)
-	} else {
-		b, err = a.decodeBlock(e.body)
+		return expand(bytes.NewReader(e.body), &e.head, a)
 	}
-	if err == nil {
+	if b, err = a.decodeBlock(e.body); err == nil {
 		b.applyHead(&e.head)
 	}
 	return b, err

@@ -97,10 +97,8 @@ func (s *Store) sweepFile(ctx context.Context, v *View, seg *segment) error {
 		if dirty || v.tombstones(x) == nil {
 			continue
 		}
-		e, err := v.read(x)
-		if err == nil {
-			dirty, err = e.hasForgotten(v.tombstones(x))
-		}
+		var err error
+		dirty, err = hasForgotten(&x.head, v.tombstones(x), func(a *Ask) (*block, error) { return v.block(x, a) })
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -179,31 +177,35 @@ func (s *Store) replace(old, with *segment) error {
 // view decodes the block, and returns a view that has only this block, for a single read.
 func (e *encoded) view(a *Ask, forgotten []Forgotten) (*View, error) {
 	b, err := e.decode(a.withKeys(forgotten))
-	return &View{recent: []*blockRef{{head: e.head, memory: b}}, forgotten: forgotten}, err
+	return viewOf(&e.head, b, forgotten), err
 }
 
-// hasForgotten reports whether any of the tombstones matches a reading of the block. It decodes only the columns that
-// they need.
-func (e *encoded) hasForgotten(list []Forgotten) (bool, error) {
-	if tombstonesFor(list, &e.head) == nil {
+func viewOf(h *head, b *block, forgotten []Forgotten) *View {
+	return &View{recent: []*blockRef{{head: *h, memory: b}}, forgotten: forgotten}
+}
+
+// hasForgotten reports whether any of the tombstones matches a reading of a block. It asks decode only for the columns
+// that they need.
+func hasForgotten(h *head, list []Forgotten, decode func(*Ask) (*block, error)) (bool, error) {
+	if tombstonesFor(list, h) == nil {
 		return false, nil
 	}
 
 	a := Ask{Columns: []string{}, noFrontiers: true}
-	v, err := e.view(&a, list)
+	b, err := decode(a.withKeys(list))
 	if err != nil {
 		return false, err
 	}
 
 	// Merged leaves out forgotten readings, so the block has some if fewer are left than its head counts.
 	left := 0
-	err = v.Merged(a, &Stride{}, func(in *engine.Input) error {
+	err = viewOf(h, b, list).Merged(a, &Stride{}, func(in *engine.Input) error {
 		for i := range in.Batches {
 			left += in.Batches[i].Rows.Len
 		}
 		return nil
 	})
-	return left != countReadings(e.head.streams), err
+	return left != countReadings(h.streams), err
 }
 
 // filtered reads a block and applies filter with the view's tombstones.
@@ -218,7 +220,7 @@ func (v *View) filtered(x *blockRef, g Gap) (encoded, error) {
 // filter reduces the block to the entries of g, which must overlap it, and removes forgotten readings.
 func (e encoded) filter(g Gap, forgotten []Forgotten) (encoded, error) {
 	if g.contains(e.head.covers()) {
-		if dirty, err := e.hasForgotten(forgotten); !dirty || err != nil {
+		if dirty, err := hasForgotten(&e.head, forgotten, e.decode); !dirty || err != nil {
 			return e, err
 		}
 	}

@@ -2,10 +2,13 @@ package history
 
 import (
 	"cmp"
+	"hash/crc32"
+	"io"
 	"iter"
 	"math"
 	"slices"
 	"sort"
+	"sync/atomic"
 )
 
 // View is an immutable snapshot of the history, from the oldest block to the newest.
@@ -130,6 +133,9 @@ func (v *View) End() (index uint64, at int64) {
 // read reads a block and verifies its checksum. A damaged block becomes a hole in the store.
 func (v *View) read(x *blockRef) (encoded, error) {
 	e, err := x.read()
+	if x.segment != nil {
+		v.store.bytesRead.Add(uint64(x.size))
+	}
 	if err != nil && x.segment != nil {
 		if e, err = x.read(); err != nil { // a single failed read may be transient
 			err = v.store.markDamaged(x, err)
@@ -138,7 +144,8 @@ func (v *View) read(x *blockRef) (encoded, error) {
 	return e, err
 }
 
-// block returns a block in decoded form, and reads it from its file if necessary.
+// block returns a block in decoded form, and reads it from its file if necessary. Of a columnar block it reads and
+// verifies only the sections that a asks for.
 func (v *View) block(x *blockRef, a *Ask) (*block, error) {
 	if v.store != nil {
 		v.store.blocksRead.Add(1)
@@ -146,11 +153,53 @@ func (v *View) block(x *blockRef, a *Ask) (*block, error) {
 	if x.memory != nil {
 		return x.memory, nil
 	}
+
+	if !isRowBlock(x) {
+		if b, err := v.expand(x, a); err == nil {
+			return b, nil
+		}
+		// Reading the whole block tells a transient failure from damage.
+	}
+
 	e, err := v.read(x)
 	if err != nil {
 		return nil, err
 	}
 	return e.decode(a)
+}
+
+// expand decodes a columnar block straight from its file.
+func (v *View) expand(x *blockRef, a *Ask) (*block, error) {
+	body, err := v.body(x)
+	if err != nil {
+		return nil, err
+	}
+	return expand(body, &x.head, a)
+}
+
+// body returns a reader for the body of a columnar block in a file. The checksums of the sections cannot tell which
+// block they belong to, so body first verifies that the indexed head is still in its place.
+func (v *View) body(x *blockRef) (io.ReaderAt, error) {
+	file := countingReader{x.segment.file, &v.store.bytesRead}
+	prefix := make([]byte, x.size-x.body)
+	if _, err := file.ReadAt(prefix, x.at); err != nil {
+		return nil, err
+	}
+	if crc32.Checksum(prefix, castagnoli) != x.headSum {
+		return nil, errChecksum
+	}
+	return io.NewSectionReader(file, x.at+int64(len(prefix)), x.body), nil
+}
+
+// countingReader adds the bytes that it reads to a counter.
+type countingReader struct {
+	from  io.ReaderAt
+	bytes *atomic.Uint64
+}
+
+func (r countingReader) ReadAt(p []byte, at int64) (int, error) {
+	r.bytes.Add(uint64(len(p)))
+	return r.from.ReadAt(p, at)
 }
 
 // entries returns the range of entries that a asks for.

@@ -117,7 +117,14 @@ func (m *merge) findFirst(view *history.View, blocks []history.Block, stream str
 		if n, _ := blocks[i].Times(m.Engine.Schema(stream)); n == 0 {
 			continue
 		}
-		err = view.Entries(m.ask(blocks[i].Gap), func(in *engine.Input) error {
+
+		// Only readings that the sorter does not take can become late.
+		ask := m.ask(blocks[i].Gap)
+		ask.SkipImported = true
+		if m.sortsAll {
+			ask.Streams = []string{}
+		}
+		err = view.Entries(ask, func(in *engine.Input) error {
 			w.next.LowWater = min(w.next.LowWater, m.oldestLive(in, stream))
 			for _, c := range in.Certified {
 				if m.mark(c.Stream) == w {

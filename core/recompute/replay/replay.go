@@ -116,7 +116,7 @@ func New(p *engine.Plan, o Options) (r *Replay, err error) {
 	if o.Reference {
 		r.needs = engine.Needs{Statics: true}
 	}
-	r.stride = history.Stride{Combine: r.needs.Columnar, Lateness: r.needs.Lateness, SkipImported: true}
+	r.stride = history.Stride{Combine: r.needs.Columnar, Lateness: r.needs.Lateness}
 
 	r.converter, err = p.NewBranch(o.Branch)
 	return r, err
@@ -181,6 +181,9 @@ func (r *Replay) read(view *history.View, ask history.Ask, use func(*engine.Inpu
 	if r.Reference {
 		return view.Entries(ask, use)
 	}
+
+	ask.SkipImported = true
+	ask.WholeIfLate = true
 	return view.Merged(ask, &r.stride, use)
 }
 
