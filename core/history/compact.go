@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"signalbox/engine"
 )
 
 // Compaction configures how row blocks are converted to columnar blocks.
@@ -29,10 +31,13 @@ const (
 	sealValues = 10
 )
 
+// minCompactedImport is the number of imported readings from which they are compacted without waiting for more.
+const minCompactedImport = 8 * pageRows
+
 func isRowBlock(x *blockRef) bool { return x.head.contents == 0 }
 
 // Compact converts the oldest file that has row blocks, and reports whether there was one. It seals the active file
-// once that can fill a columnar block. Reading the result requires feature level 3.
+// once that can fill a columnar block, or when an import has ended. Reading the result requires feature level 3.
 //
 // A crash at any point loses nothing: the new blocks are durable before the old ones are deleted, and readers skip
 // entries that are stored twice.
@@ -41,7 +46,8 @@ func (s *Store) Compact(ctx context.Context, c Compaction) (found bool, err erro
 	defer s.rewriting.Unlock()
 
 	c.Values = cmp.Or(c.Values, DefaultBlockValues)
-	v, previous, seg := s.nextToCompact(c.Values / sealValues)
+	s.sealIfDue(c.Values)
+	v, previous, seg := s.nextToCompact()
 	if seg == nil {
 		return false, nil
 	}
@@ -70,21 +76,61 @@ func (s *Store) Compact(ctx context.Context, c Compaction) (found bool, err erro
 	return true, err
 }
 
-// nextToCompact returns the next file to compact, or nil, and the file before it if that one is columnar. A file whose
-// compaction has failed waits for those with fewer failures. The active file is sealed first if it has sealAt or more
-// readings in row blocks.
-func (s *Store) nextToCompact(sealAt int) (v *View, previous, next *segment) {
+// sealIfDue seals the active file if its row blocks can fill a columnar block of that many values, or if an import has
+// ended.
+func (s *Store) sealIfDue(values int) {
+	imported := s.importEnded()
+	if imported {
+		s.Sync()() // its last readings are still in memory
+	}
+
 	s.disk.Lock()
 	defer s.disk.Unlock()
 
-	if s.active != nil && s.active.uncompacted >= sealAt {
-		s.active.cutShort = true
+	seg := s.active
+	if seg == nil || !seg.rowBlocks {
+		return
+	}
+	full := seg.rowReadings >= values/sealValues || seg.rowBytes >= int64(values)*bytesPerValue
+	if full || imported {
+		seg.cutShort = true
 		s.cutShort = true
 		s.seal()
 	}
+}
 
+// importEnded reports, once, that many readings were imported, and none since the previous call. If the import has only
+// paused, the cost is a columnar block that is smaller than it could be.
+func (s *Store) importEnded() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	ended := !s.importing && s.imported >= minCompactedImport
+	s.importing = false
+	if ended {
+		s.imported = 0
+	}
+	return ended
+}
+
+// noteImported counts the imported readings of an entry. The caller holds s.mu.
+func (s *Store) noteImported(in *engine.Input) {
+	for i := range in.Batches {
+		if b := &in.Batches[i]; b.Imported() {
+			s.imported += b.Range().Len()
+			s.importing = true
+		}
+	}
+}
+
+// nextToCompact returns the next file to compact, or nil, and the file before it if that one is columnar. A file whose
+// compaction has failed waits for those with fewer failures.
+func (s *Store) nextToCompact() (v *View, previous, next *segment) {
+	s.disk.Lock()
+	defer s.disk.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
 	for i, seg := range s.segments {
 		if seg == s.active || !seg.rowBlocks || seg.damaged {
 			continue

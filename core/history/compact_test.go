@@ -1,11 +1,15 @@
 package history
 
 import (
+	"encoding/hex"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"testing"
 
+	"signalbox/engine"
+	"signalbox/engine/column"
 	"signalbox/internal/errcode"
 )
 
@@ -121,5 +125,88 @@ func TestStoredColumnarFormatStaysReadable(t *testing.T) {
 	want, _ := f.View().Horizon("bus", "time")
 	if got, truncated := s.View().Horizon("bus", "time"); got != want || !truncated || isRowBlock(s.View().at(0)) {
 		t.Errorf("horizon %d, %v, want %d", got, truncated, want)
+	}
+}
+
+// A reader of some columns must notice damage to what it reads, and a block that has taken the place of another.
+func TestPartialReadsBesideDamage(t *testing.T) {
+	l, a, peer := newLog(2), newNode(t, Options{}), newNode(t, Options{})
+	l.feed(t, 60, a, peer)
+	a.compact(3000)
+	peer.compact(3000)
+
+	passengers := func() (sum int64, err error) {
+		err = a.View().Rows(Ask{Streams: []string{"bus"}, Columns: []string{"passengers"}}, func(b *engine.StreamBatch) error {
+			for _, n := range b.Rows.Cols[2].I64 {
+				sum += n
+			}
+			return nil
+		})
+		return sum, err
+	}
+	want, err := passengers()
+	must(t, err)
+
+	noticed := 0
+	const rounds = 30
+	for round := range rounds {
+		x := a.View().at(l.rng.IntN(a.View().len()))
+		inHead := round == 0
+		if inHead {
+			flip(t, x.segment.path, x.at+blockHead)
+		} else {
+			flip(t, x.segment.path, x.at+l.rng.Int64N(x.size))
+		}
+
+		got, err := passengers()
+		if errcode.Of(err) == errcode.Unavailable && a.View().Whole() != nil {
+			noticed++
+		} else if err != nil || got != want || inHead {
+			t.Fatalf("round %d: the sum is %d, want %d: %v", round, got, want, err)
+		}
+
+		a.Scrub(0, maxBlock)
+		a.repair(peer)
+		must(t, a.Sweep(t.Context()))
+	}
+	if noticed < 2 || noticed == rounds {
+		t.Errorf("%d of %d reads met the damage", noticed, rounds)
+	}
+}
+
+func TestWhenTheActiveFileIsCompacted(t *testing.T) {
+	const values = 1 << 18
+	live, imported := engine.Origin{Agent: "a", Epoch: 1}, engine.Origin{Epoch: engine.ImportEpoch}
+	for _, c := range []struct {
+		name            string
+		origin          engine.Origin
+		readings, bytes int
+		want            [2]bool // whether the first and the second call compact
+	}{
+		{"few readings", live, minCompactedImport, 1, [2]bool{}},
+		{"many readings", live, values / sealValues, 1, [2]bool{true, false}},
+		{"many bytes", live, 1100, 1000, [2]bool{true, false}},
+		{"a small import", imported, minCompactedImport - 1, 1, [2]bool{}},
+		{"an import that has ended", imported, minCompactedImport, 1, [2]bool{false, true}},
+	} {
+		n := newNode(t, Options{})
+		rows := column.NewBatch(doorSchema, c.readings)
+		noise, text := rand.NewChaCha8([32]byte{}), make([]byte, c.bytes)
+		for i := range c.readings {
+			_, _ = noise.Read(text) // never fails
+			rows.AppendRow(column.Str(hex.EncodeToString(text)), column.I64(int64(i)))
+		}
+		n.Add(&engine.Input{Index: 1, Time: 1, Batches: []engine.StreamBatch{{Stream: "door", Rows: rows, Origin: c.origin}}},
+			[][]byte{nil})
+		if c.origin == live {
+			n.Sync()()
+		}
+
+		for call, want := range c.want {
+			found, err := n.Compact(t.Context(), Compaction{Values: values, Keys: func(string) []string { return nil }})
+			if found != want || err != nil {
+				t.Errorf("%s: call %d compacts: %v, %v", c.name, call+1, found, err)
+			}
+		}
 	}
 }

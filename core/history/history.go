@@ -140,6 +140,11 @@ type Store struct {
 	synced     uint64 // blocks that the last fsync covered
 	cuts       uint64 // blocks cut so far
 
+	// imported counts the imported readings since importEnded last reported some. importing is set if any of them came
+	// after its last call.
+	imported  int
+	importing bool
+
 	counts Counts
 	closed bool
 
@@ -239,6 +244,7 @@ func (s *Store) Add(in *engine.Input, frames [][]byte) {
 	leapt := s.now != 0 && in.Time-s.now > s.fileTime()
 	s.now = in.Time
 	s.open.add(in, frames)
+	s.noteImported(in)
 	if s.open.full() || leapt {
 		s.cut()
 	}

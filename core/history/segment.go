@@ -47,7 +47,8 @@ type segment struct {
 	headSum     uint32   // sum of the headSums of its blocks
 	swept       uint64   // fingerprint of the tombstones that were applied to the file
 	rowBlocks   bool     // whether the file has any row block
-	uncompacted int      // number of readings in row blocks
+	rowReadings int      // number of readings in row blocks
+	rowBytes    int64    // size of the row blocks
 	streams     []string // streams that have readings in the file
 
 	// These change under Store.rewriting.
@@ -246,7 +247,9 @@ func (s *segment) register(x *blockRef) {
 		}
 	}
 	if isRowBlock(x) {
-		s.rowBlocks, s.uncompacted = true, s.uncompacted+countReadings(x.head.streams)
+		s.rowBlocks = true
+		s.rowReadings += countReadings(x.head.streams)
+		s.rowBytes += x.size
 	}
 }
 
