@@ -193,6 +193,13 @@ func (c *columnReader) read(data io.ReaderAt, t *sortedRows, col int, s *selecti
 	return &c.out, nil
 }
 
+// detach returns the result of read, which the next call then does not overwrite.
+func (c *columnReader) detach() *column.Column {
+	out := c.out
+	c.out = column.Column{Type: out.Type}
+	return &out
+}
+
 // pageStats holds the statistics of a column, with one row per page.
 type pageStats struct {
 	least, most column.Column
@@ -410,57 +417,53 @@ func expand(body io.ReaderAt, h *head, a *Ask) (*block, error) {
 	}
 	b.applyHead(h)
 
-	// Each shape becomes a group. members lists the positions of its rows within their union, which is in log order.
-	members := make([][]int32, len(c.shapes))
-	next := make([]int32, len(c.sorted))
-	sizes := make([]int, len(c.shapes))
-	for i := range b.batches {
-		sizes[b.batches[i].group] += int(b.batches[i].size)
-	}
-	for i, n := range sizes {
-		members[i] = make([]int32, 0, n)
+	// Each shape becomes a group.
+	for _, s := range c.shapes {
+		b.groups = append(b.groups, &group{rows: &column.Batch{Schema: s.schema, Cols: make([]*column.Column, len(s.schema.Fields))}})
 	}
 	for _, m := range b.batches {
-		at := &next[c.shapes[m.group].sorted]
-		for range m.size {
-			members[m.group] = append(members[m.group], *at)
-			*at++
-		}
-	}
-
-	for i, s := range c.shapes {
-		rows := &column.Batch{Schema: s.schema, Cols: make([]*column.Column, len(s.schema.Fields)), Len: len(members[i])}
-		b.groups = append(b.groups, &group{rows: rows})
+		b.groups[m.group].rows.Len += int(m.size)
 	}
 
 	wanted := make([]bool, len(c.sorted))
 	for g, isWanted := range b.wantedGroups(a) {
-		wanted[c.shapes[g].sorted] = wanted[c.shapes[g].sorted] || isWanted
+		if isWanted {
+			wanted[c.shapes[g].sorted] = true
+		}
 	}
 	for i := range c.sorted {
 		if !wanted[i] {
 			continue
 		}
-		err := c.sorted[i].eachColumn(data, a, func(name string, values *column.Column) {
-			for g, s := range c.shapes {
-				if at := s.schema.Ordinal(name); s.sorted == i && at >= 0 {
-					b.groups[g].rows.Cols[at] = &column.Column{}
-					values.Gather(b.groups[g].rows.Cols[at], members[g])
-				}
-			}
-		})
-		if err != nil {
+		if err := c.fillGroups(b, i, data, a); err != nil {
 			return nil, err
 		}
 	}
 	return b, nil
 }
 
-// eachColumn calls use with each column that a asks for, and with the event time. The values are in log order.
-func (t *sortedRows) eachColumn(data io.ReaderAt, a *Ask, use func(name string, values *column.Column)) error {
+// fillGroups reads the event time and the columns that a asks for of one union, into the groups of b that belong to it.
+func (c *contents) fillGroups(b *block, union int, data io.ReaderAt, a *Ask) error {
+	t := &c.sorted[union]
 	var all selection
 	if err := all.choose(data, t, t.pages(), nil); err != nil {
 		return err
+	}
+
+	// members lists the positions of each group's rows within the union, which is in log order. A group that has all
+	// rows needs no list.
+	members := make([][]int32, len(c.shapes))
+	next := int32(0)
+	for _, m := range b.batches {
+		rows := b.groups[m.group].rows.Len
+		if c.shapes[m.group].sorted != union || rows == t.rows {
+			continue
+		}
+		members[m.group] = slices.Grow(members[m.group], rows-len(members[m.group]))
+		for range m.size {
+			members[m.group] = append(members[m.group], next)
+			next++
+		}
 	}
 
 	var reader columnReader
@@ -472,7 +475,20 @@ func (t *sortedRows) eachColumn(data io.ReaderAt, a *Ask, use func(name string, 
 		if err != nil {
 			return err
 		}
-		use(f.Name, values)
+
+		for g, s := range c.shapes {
+			at := s.schema.Ordinal(f.Name)
+			if s.sorted != union || at < 0 {
+				continue
+			}
+			rows := b.groups[g].rows
+			if rows.Len == t.rows {
+				rows.Cols[at] = reader.detach()
+			} else {
+				rows.Cols[at] = &column.Column{}
+				values.Gather(rows.Cols[at], members[g])
+			}
+		}
 	}
 	return nil
 }

@@ -284,11 +284,15 @@ func (a *Ask) decodeBlock(body []byte) (*block, error) {
 
 	b.frames = r.Bytes()
 	for range r.Count() {
-		g := &group{}
-		for range r.Count() {
-			g.frame = codec.AppendBytes(g.frame, r.Bytes())
+		frames := r.Count()
+		from := len(body) - r.Left()
+		for range frames {
+			r.Bytes()
 		}
-		b.groups = append(b.groups, g)
+		if r.Err() != nil {
+			return nil, r.Err()
+		}
+		b.groups = append(b.groups, &group{frame: body[from : len(body)-r.Left()]})
 	}
 
 	// Uncompressed tables come first. The compressed tables and the frontiers after them are optional.

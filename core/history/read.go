@@ -445,10 +445,8 @@ func (p *part) of(b *column.Batch, from, to int) *column.Batch {
 		if hasNulls(c, from, to) {
 			clear(nulls)
 			out.Nulls = nulls[:0]
-			for j := from; j < to; j++ {
-				if c.IsNull(j) {
-					out.SetNull(j - from)
-				}
+			for row := range nullsIn(c, from, to) {
+				out.SetNull(row - from)
 			}
 		}
 		p.batch.Cols = append(p.batch.Cols, out)

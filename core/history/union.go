@@ -1,6 +1,9 @@
 package history
 
 import (
+	"iter"
+	"math"
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -253,10 +256,28 @@ func scatter(dst, src *column.Column, at []int32) {
 		scatterValues(dst.Any, src.Any, at)
 	}
 
-	if src.HasNulls() {
-		for i, row := range at {
-			if src.IsNull(i) {
-				dst.SetNull(int(row))
+	for i := range nullsIn(src, 0, len(at)) {
+		dst.SetNull(int(at[i]))
+	}
+}
+
+// nullsIn iterates over the rows in [from, to) at which c is NULL. Its cost depends on their number, and not on that of
+// the rows.
+func nullsIn(c *column.Column, from, to int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for w := from / 64; w*64 < to; w++ {
+			word := uint64(0)
+			if c.Type.Kind == column.Void {
+				word = math.MaxUint64
+			} else if w < len(c.Nulls) {
+				word = c.Nulls[w]
+			}
+
+			for ; word != 0; word &= word - 1 {
+				row := w*64 + bits.TrailingZeros64(word)
+				if row >= from && row < to && !yield(row) {
+					return
+				}
 			}
 		}
 	}
