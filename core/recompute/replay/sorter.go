@@ -33,15 +33,16 @@ type sorter struct {
 	view *history.View
 
 	runs    runHeap
-	waiting int       // how many readings are in memory
-	budget  int       // the limit for waiting; see maxSortedRows
-	taken   []reading // a buffer that take reuses
+	waiting int      // how many readings are in memory
+	budget  int      // the limit for waiting; see maxSortedRows
+	taken   gatherer // take reuses its buffer
 }
 
 // run holds the readings of a block that have not been taken yet.
 type run struct {
 	history.Block
 	readings []reading // those that are in memory, sorted
+	pieces   []*piece  // their rows, in log order
 
 	// The readings before the event time from have been loaded. next is a lower bound for the times of the others, and
 	// math.MaxInt64 if there are none.
@@ -49,17 +50,15 @@ type run struct {
 	next int64
 }
 
-// reading refers to a row of a piece. arrival is its position in log order, which breaks ties in the sort.
+// reading refers to a row of one of its run's pieces. It has no pointer, which the garbage collector would have to follow.
 type reading struct {
-	time         int64
-	piece        *piece
-	row, arrival int32
+	time       int64
+	piece, row int32
 }
 
 // piece is a copy of some readings of a batch.
 type piece struct {
-	rows    *column.Batch
-	origins []engine.Part // by row
+	batch engine.StreamBatch
 
 	// entry is a log entry at which static tables had the same rows as when the readings were first processed. It is 0
 	// for imported readings.
@@ -105,42 +104,44 @@ func (s *sorter) dueBy(t int64) bool { return !s.done() && s.runs[0].due() <= t 
 // take removes and returns the next readings up to the event time upTo, which are at most span apart. Readings with the
 // same time stay together, because those in a later input would be late.
 func (s *sorter) take(upTo, span int64) (next sorted, err error) {
-	taken := s.taken[:0]
+	count := 0
 	for s.dueBy(upTo) {
 		r := s.runs[0]
 		// Stop only between two different times.
-		if len(taken) > 0 && r.due() > next.newest {
-			if len(taken) >= inputRows || r.due()-taken[0].time > span {
+		if count > 0 && r.due() > next.newest {
+			if count >= inputRows || r.due()-next.oldest > span {
 				break
 			}
 		}
 
 		if len(r.readings) > 0 {
+			if count == 0 {
+				next.oldest = r.due()
+			}
 			next.newest = r.due()
-			taken = append(taken, r.pop())
+			s.taken.add(r.pop())
 			s.waiting--
+			count++
 		} else if err := s.load(r); err != nil {
 			return sorted{}, err
 		}
 		heap.Fix(&s.runs, 0)
 	}
 
-	if len(taken) > 0 {
-		next.oldest = taken[0].time
-	}
-	next.batches, next.entries = batchesOf(taken)
-	clear(taken)
-	s.taken = taken
+	next.batches, next.entries = s.taken.finish()
 	return next, nil
 }
 
-func (r *run) pop() reading {
+// pop removes the run's next reading, and returns where its row is.
+func (r *run) pop() (p *piece, row int32) {
 	x := r.readings[0]
+	p = r.pieces[x.piece]
 	r.readings = r.readings[1:]
 	if len(r.readings) == 0 {
 		r.readings = nil
+		r.pieces = nil
 	}
-	return x
+	return p, x.row
 }
 
 // load reads the next readings of a run into memory: its backlog if it has one, and otherwise all. If the budget is
@@ -167,6 +168,7 @@ func (s *sorter) load(r *run) error {
 // read replaces a run's readings in memory with those from r.from up to limit, which is exclusive, and updates r.next.
 func (s *sorter) read(r *run, limit int64) error {
 	r.readings = nil
+	r.pieces = nil
 	r.next = math.MaxInt64
 
 	var picked []int32
@@ -176,72 +178,91 @@ func (s *sorter) read(r *run, limit int64) error {
 		}
 
 		rows, accepted := s.converter.Accept(b)
-		p := &piece{}
-		if !b.Imported() {
-			p.entry = entry
-		}
-
+		imported := b.Imported()
 		picked = picked[:0]
 		for _, row := range accepted {
 			switch t := rows.Cols[rows.Schema.Time].I64[row]; {
-			case t < r.from, !b.Imported() && !s.Sorted.Holds(t):
+			case t < r.from, !imported && !s.Sorted.Holds(t):
 				// Skip a reading that was loaded before, or that is applied with its entry.
 			case t >= limit:
 				r.next = min(r.next, t)
 			default:
-				r.readings = append(lists.Reserve(r.readings, 1), reading{time: t, piece: p, row: int32(len(picked))})
+				x := reading{time: t, piece: int32(len(r.pieces)), row: int32(len(picked))}
+				r.readings = append(lists.Reserve(r.readings, 1), x)
 				picked = append(picked, row)
 			}
 		}
 
 		if len(picked) > 0 {
-			p.rows = rows.Pick(picked)
-			p.origins = lists.Map(picked, func(row int32) (x engine.Part) {
-				x.Origin, x.First = b.From(int(row))
-				return x
-			})
+			p := &piece{batch: pick(b, rows, picked)}
+			if !imported {
+				p.entry = entry
+			}
+			r.pieces = append(r.pieces, p)
 		}
 	})
 
-	sortByTime(r.readings)
+	slices.SortFunc(r.readings, byTime)
 	return err
 }
 
-// sortByTime sorts readings by event time, and keeps those with the same time in log order.
-func sortByTime(list []reading) {
-	for i := range list {
-		list[i].arrival = int32(i)
+// byTime orders readings by event time, and those with the same time in log order.
+func byTime(a, b reading) int {
+	if a.time != b.time {
+		return cmp.Compare(a.time, b.time)
 	}
-	slices.SortFunc(list, func(a, b reading) int {
-		if a.time != b.time {
-			return cmp.Compare(a.time, b.time)
-		}
-		return cmp.Compare(a.arrival, b.arrival)
-	})
+	return cmp.Or(cmp.Compare(a.piece, b.piece), cmp.Compare(a.row, b.row))
 }
 
-// batchesOf turns each sequence of readings from one piece into a batch, and also returns the piece.entry of each
-// batch. It keeps the origin and position of each reading, from which row IDs are derived.
-func batchesOf(list []reading) (batches []engine.StreamBatch, entries []uint64) {
-	var rows []int32
-	for len(list) > 0 {
-		p := list[0].piece
-		rows = rows[:0]
-		for len(rows) < len(list) && list[len(rows)].piece == p {
-			rows = append(rows, list[len(rows)].row)
-		}
-		list = list[len(rows):]
+// gatherer turns each sequence of readings from one piece into a batch.
+type gatherer struct {
+	batches []engine.StreamBatch
+	entries []uint64 // the piece.entry of each batch
 
-		parts := make([]engine.Part, len(rows))
-		for i, row := range rows {
-			parts[i] = p.origins[row]
-			parts[i].To = i + 1
-		}
-		batches = append(batches, engine.StreamBatch{Stream: p.rows.Schema.Name, Rows: p.rows.Pick(rows),
-			Origin: parts[0].Origin, First: parts[0].First, Parts: parts})
-		entries = append(entries, p.entry)
+	// These rows of this piece are not in a batch yet.
+	piece *piece
+	rows  []int32
+}
+
+func (g *gatherer) add(p *piece, row int32) {
+	if p != g.piece {
+		g.flush()
+		g.piece = p
 	}
+	g.rows = append(g.rows, row)
+}
+
+func (g *gatherer) flush() {
+	if len(g.rows) > 0 {
+		g.batches = append(g.batches, pick(&g.piece.batch, g.piece.batch.Rows, g.rows))
+		g.entries = append(g.entries, g.piece.entry)
+		g.rows = g.rows[:0]
+	}
+}
+
+// finish returns the batches and their entries, and empties the gatherer.
+func (g *gatherer) finish() (batches []engine.StreamBatch, entries []uint64) {
+	g.flush()
+	batches, entries = g.batches, g.entries
+	*g = gatherer{rows: g.rows}
 	return batches, entries
+}
+
+// pick copies at least one of the rows of b, with their values as they are in rows. It keeps the origin and the position
+// of each reading, from which row IDs are derived.
+func pick(b *engine.StreamBatch, rows *column.Batch, picked []int32) engine.StreamBatch {
+	var parts []engine.Part
+	next := 0 // the position that continues the last part
+	for i, row := range picked {
+		origin, position := b.From(int(row))
+		if i == 0 || position != next || origin != parts[len(parts)-1].Origin {
+			parts = append(lists.Reserve(parts, 1), engine.Part{Origin: origin, First: position})
+		}
+		parts[len(parts)-1].To = i + 1
+		next = position + 1
+	}
+	return engine.StreamBatch{Stream: rows.Schema.Name, Rows: rows.Pick(picked), Origin: parts[0].Origin,
+		First: parts[0].First, Parts: parts}
 }
 
 // runHeap has the run that is due first on top. Of runs that are due at the same time, the earlier block comes first.
