@@ -31,14 +31,32 @@ type knownDict struct {
 // A full shared dictionary serves as a sample of its column. If it has had less than one repeat per valuesPerRepeat
 // values, sharing does not pay. It is then tried again only after sampleEvery times as many values.
 const (
-	valuesPerRepeat = 16
+	valuesPerRepeat = 2
 	sampleEvery     = 16
 )
+
+// The names of a fleet repeat only after every device has reported, so their sample must be as large as the limit
+// allows. For values that are longer than maxNameBytes on average, textSample values are enough.
+const (
+	maxNameBytes = 64
+	textSample   = 4096
+)
+
+func (k *knownDict) rarelyRepeats() bool { return k.repeats*valuesPerRepeat < k.dict.Len() }
+
+// isFull reports whether the dictionary must be replaced before it gets n more values. It may have limit values.
+func (k *knownDict) isFull(n, limit int) bool {
+	values := k.dict.Len()
+	if values+n > limit || k.size > limit*dictValueBytes {
+		return true
+	}
+	return values >= textSample && k.size > values*maxNameBytes && k.rarelyRepeats()
+}
 
 // restart replaces a dictionary that is full.
 func (k *knownDict) restart() {
 	unshared := 0
-	if k.dict != nil && k.repeats*valuesPerRepeat < k.dict.Len() {
+	if k.dict != nil && k.rarelyRepeats() {
 		unshared = sampleEvery * k.dict.Len()
 	}
 	*k = knownDict{dict: column.NewDict(), unshared: unshared}
@@ -47,7 +65,7 @@ func (k *knownDict) restart() {
 // unsharedDict is like Decoder.dict, but gives the column a dictionary of its own, for strings that do not repeat
 // between frames.
 func (d *Decoder) unsharedDict(r *reader, c *column.Column, text []byte, n int) {
-	c.Dict = column.NewDictSize(n)
+	c.Dict = column.NewPackedDict(n)
 	for j := range n {
 		b := text[:d.ints[j]]
 		text = text[len(b):]
@@ -75,8 +93,7 @@ func (d *Decoder) dict(r *reader, k *knownDict, c *column.Column, text []byte, n
 	d.codes = grow(d.codes, n)
 
 	limit := cmp.Or(d.DictValues, defaultDictValues)
-	full := k.dict != nil && (k.dict.Len()+n > limit || k.size > limit*dictValueBytes)
-	if k.dict == nil || (k.unshared <= 0 && full) {
+	if k.dict == nil || (k.unshared <= 0 && k.isFull(n, limit)) {
 		k.restart()
 	}
 

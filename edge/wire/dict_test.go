@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -88,5 +89,34 @@ func TestDictIsSharedOnlyWhileStringsRepeat(t *testing.T) {
 				t.Errorf("%+v: %v, want %s", phase, err, want)
 			}
 		}
+	}
+}
+
+// Nothing repeats in the first round of a fleet, but only text is taken to be unique so early.
+func TestNamesOfALargeFleetStayShared(t *testing.T) {
+	s := &column.Schema{Name: "bus", Time: -1, Fields: []column.Field{
+		{Name: "bus", Type: column.Of(column.String)}, {Name: "note", Type: column.Of(column.String)}}}
+	const buses, frameRows = 20_000, 1000
+	d := Decoder{DictValues: 1 << 16}
+	var names, notes []*column.Dict
+	for first := 0; first < 2*buses; first += frameRows {
+		b := column.NewBatch(s, frameRows)
+		for i := first; i < first+frameRows; i++ {
+			b.AppendRow(column.Str(fmt.Sprintf("%036d", i%buses)), column.Str(fmt.Sprintf("%0*d", 5+i%300, i)))
+		}
+
+		got, err := d.Decode(mustEncode(t, b), DecodeOptions{})
+		if err != nil || !slices.Equal(got.Cols[1].Dict.Values[got.Cols[1].Codes[0]:], b.Cols[1].Dict.Values) {
+			t.Fatalf("frame from %d has other notes: %v", first, err)
+		}
+		names = append(names, got.Cols[0].Dict)
+		notes = append(notes, got.Cols[1].Dict)
+	}
+
+	if n := len(slices.Compact(names)); n != 1 {
+		t.Errorf("the names have %d dictionaries", n)
+	}
+	if n := len(slices.Compact(notes)); n < 30 {
+		t.Errorf("the notes have only %d dictionaries", n)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // and never change, so a Dict may grow while columns refer to it. Two columns
 // that share a *Dict can be compared and grouped by code: values are unique.
 //
-// The exception is the private dictionary of a column after Column.LimitDict.
+// The exceptions are private dictionaries after Dict.StopInterning or Column.LimitDict.
 type Dict struct {
 	Values []string
 
@@ -25,9 +25,14 @@ type Dict struct {
 	// is used.
 	hints []uint32
 
-	bytes  int  // the total length of the values that were added
-	owns   bool // no value is part of a larger allocation, so others may keep one without copying it
-	perRow bool // values are not interned, and each row has an entry of its own; see Column.LimitDict
+	// block has room for the next values of a packed dictionary. It is only appended to.
+	block []byte
+
+	bytes      int  // the total length of the values that were added
+	owns       bool // no value is part of a larger allocation, so others may keep one without copying it
+	packed     bool // new values are copied into blocks, instead of being allocated one by one
+	uninterned bool // Code always adds, so a value may have several codes
+	perRow     bool // it is uninterned, and each row has an entry of its own; see Column.LimitDict
 }
 
 // NewDict returns an empty dictionary.
@@ -39,6 +44,24 @@ func NewDictSize(n int) *Dict {
 	d.build(n)
 	return d
 }
+
+// NewPackedDict is NewDictSize for a short-lived dictionary. Its values share allocations, so adding one is cheaper,
+// but other dictionaries must copy it.
+func NewPackedDict(n int) *Dict {
+	d := NewDictSize(n)
+	d.owns = false
+	d.packed = true
+	return d
+}
+
+// StopInterning makes d add every further value without looking for it, which suits strings that rarely repeat. Codes
+// then say nothing about equality, so d has the restrictions that Column.LimitDict describes.
+func (d *Dict) StopInterning() {
+	*d = Dict{Values: d.Values, bytes: d.bytes, packed: true, uninterned: true}
+}
+
+// Interns reports whether each value has only one code.
+func (d *Dict) Interns() bool { return !d.uninterned }
 
 // DictOf wraps values that the caller knows to be unique, without an index; Code builds it when first needed.
 func DictOf(values []string) *Dict { return &Dict{Values: values} }
@@ -56,7 +79,7 @@ func (d *Dict) CodeBytes(b []byte) uint32 { return d.code(borrowed(b), false) }
 // larger allocation.
 func (d *Dict) CodeOf(src *Dict, code uint32) uint32 {
 	s := src.Values[code]
-	if d.perRow || src.perRow || len(d.slots) == 0 {
+	if d.uninterned || src.uninterned || len(d.slots) == 0 {
 		return d.code(s, src.owns)
 	}
 
@@ -93,7 +116,7 @@ func borrowed(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b
 
 // code implements Code. If owned is set, a new s is stored without being copied.
 func (d *Dict) code(s string, owned bool) uint32 {
-	if d.perRow {
+	if d.uninterned {
 		return d.add(s, owned)
 	}
 
@@ -110,11 +133,29 @@ func (d *Dict) code(s string, owned bool) uint32 {
 
 func (d *Dict) add(s string, owned bool) uint32 {
 	if !owned {
-		s = strings.Clone(s)
+		s = d.clone(s)
 	}
 	d.bytes += len(s)
 	d.Values = append(d.Values, s)
 	return uint32(len(d.Values)) - 1
+}
+
+// blockBytes is the size of a packed dictionary's allocations. It is small, because a value that outlives the
+// dictionary, as in a nested value or an alert's label, keeps its whole block in memory.
+const blockBytes = 1 << 10
+
+// clone returns a copy of s.
+func (d *Dict) clone(s string) string {
+	if !d.packed || len(s) > blockBytes/4 {
+		return strings.Clone(s)
+	}
+
+	if len(s) > cap(d.block)-len(d.block) {
+		d.block = make([]byte, 0, blockBytes)
+	}
+	from := len(d.block)
+	d.block = append(d.block, s...)
+	return borrowed(d.block[from:])
 }
 
 // probe returns the slot that holds s, or else the free slot where s belongs. It also returns the tag of s.
@@ -158,7 +199,7 @@ func (d *Dict) Full() bool { return len(d.Values) > fullValues || d.bytes > full
 // shared returns the dictionary for a column that copies n rows from a column with the dictionary d. It returns d
 // itself if d can be shared, so that codes stay comparable and nothing is hashed.
 func (d *Dict) shared(n int) *Dict {
-	if !d.perRow {
+	if !d.uninterned {
 		return d
 	}
 	return NewDictSize(n)
@@ -178,7 +219,7 @@ func (c *Column) LimitDict() {
 
 func (c *Column) stopInterning() {
 	// Code 0 is reserved for a row that has no entry yet.
-	own := &Dict{Values: make([]string, 1, c.n+1), owns: true, perRow: true}
+	own := &Dict{Values: make([]string, 1, c.n+1), owns: true, uninterned: true, perRow: true}
 	for i, code := range c.Codes {
 		c.Codes[i] = own.CodeOf(c.Dict, code)
 	}
