@@ -36,8 +36,10 @@ type Store struct {
 
 	pages []*resultPage
 	// dicts has a dictionary for each string column, which all pages share. A dictionary only grows, until compact
-	// replaces it.
+	// replaces it. If its strings rarely repeat, it stops interning them, so codes say nothing about equality.
 	dicts []*column.Dict
+	// dictsSince has, for each dictionary, the lastSeq at which it was made.
+	dictsSince []uint64
 	// slots counts the slots in the pages, including the free ones.
 	slots int
 	// generation rises with every View. A page of an earlier generation may be read by some View.
@@ -91,6 +93,9 @@ const (
 	// are evicted.
 	MaxBytes = 64 << 20
 	longRow  = 1 << 10
+
+	// maxNames is the largest fleet whose device names are sure to stay interned, if the store has room for its rows.
+	maxNames = 1 << 16
 )
 
 // resultPage holds at most pageRows rows.
@@ -111,7 +116,8 @@ type resultRow struct {
 // New returns an empty store for at most max rows.
 func New(s *column.Schema, max int) *Store {
 	r := &Store{schema: s, max: max, EvictedUpTo: math.MinInt64,
-		dicts: make([]*column.Dict, len(s.Fields)), codes: make([]codeMap, len(s.Fields))}
+		dicts: make([]*column.Dict, len(s.Fields)), dictsSince: make([]uint64, len(s.Fields)),
+		codes: make([]codeMap, len(s.Fields))}
 	for i, f := range s.Fields {
 		if f.Type.Kind.Storage() == column.StoreDict {
 			r.dicts[i] = column.NewDict()
@@ -482,6 +488,13 @@ func (r *Store) compact() {
 			continue
 		}
 		tooManyValues := d.Len() > 2*r.slots+1024
+
+		// Judge a dictionary only when it is too large to hold the names of a fleet, which repeat late.
+		written := r.lastSeq - r.dictsSince[i]
+		if d.Interns() && (tooManyValues || d.Len() > maxNames) && uint64(d.Len()) > written/2 {
+			d.StopInterning()
+		}
+
 		// A dictionary is also rebuilt if it has far more bytes than its rows can need. A row has at most longRow
 		// bytes, or else counts in longBytes. The limit is twice that total, plus MaxBytes.
 		if tooManyValues || int64(d.Bytes()) > 2*r.longBytes+MaxBytes+2*longRow*int64(r.slots) {
@@ -495,6 +508,10 @@ func (r *Store) rebuildDict(col int) {
 	d := column.NewDict()
 	// Code 0 must exist, because free slots and NULLs get it.
 	d.Code("")
+	if !r.dicts[col].Interns() {
+		d.StopInterning()
+	}
+
 	for slot := 0; slot < len(r.pages)*pageRows; slot += pageRows {
 		p := r.writablePage(int32(slot))
 		c := p.cols[col]
@@ -508,4 +525,5 @@ func (r *Store) rebuildDict(col int) {
 		c.Dict = d
 	}
 	r.dicts[col] = d
+	r.dictsSince[col] = r.lastSeq
 }
