@@ -221,7 +221,7 @@ func (u *union) column(field int) *column.Column {
 				continue
 			}
 			if codes[c.Codes[row]] == 0 {
-				codes[c.Codes[row]] = out.Dict.CodeOf(c.Dict, c.Codes[row])
+				codes[c.Codes[row]] = out.Dict.Borrow(c.Str(row))
 			}
 			out.Codes[at] = codes[c.Codes[row]]
 		}

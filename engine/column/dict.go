@@ -93,6 +93,12 @@ func (d *Dict) CodeOf(src *Dict, code uint32) uint32 {
 	return *hint - 1
 }
 
+// Borrow is Code for a dictionary that lives no longer than s does anyway. It never copies s.
+func (d *Dict) Borrow(s string) uint32 {
+	d.owns = false
+	return d.code(s, true)
+}
+
 const maxHints = 1 << 14
 
 // Find returns the code of s if it is in the dictionary.
