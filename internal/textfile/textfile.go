@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -25,7 +26,7 @@ var ErrNotText = errcode.Errorf(errcode.Invalid, `it is not text in UTF-8: save 
 
 // Reader returns the text of r, with line feeds as line endings.
 func Reader(r io.Reader) io.Reader {
-	text := transform.NewReader(Lines(r), transform.Chain(encoding.UTF8Validator, lineFeeds{}))
+	text := transform.NewReader(Lines(r), transform.Chain(validator{}, lineFeeds{}))
 	return readFunc(func(p []byte) (int, error) {
 		n, err := text.Read(p)
 		if errors.Is(err, encoding.ErrInvalidUTF8) {
@@ -97,6 +98,16 @@ func decoded(r io.Reader) io.Reader {
 type readFunc func([]byte) (int, error)
 
 func (f readFunc) Read(p []byte) (int, error) { return f(p) }
+
+// validator is encoding.UTF8Validator, which checks a byte at a time, with a shortcut for text that is valid as a whole.
+type validator struct{ transform.NopResetter }
+
+func (validator) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	if len(src) <= len(dst) && utf8.Valid(src) {
+		return copy(dst, src), len(src), nil
+	}
+	return encoding.UTF8Validator.Transform(dst, src, atEOF)
+}
 
 // lineFeeds is a transformer that replaces each CR LF and each lone CR by a line feed.
 type lineFeeds struct{ transform.NopResetter }
