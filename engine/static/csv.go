@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"signalbox/engine/column"
 	"signalbox/engine/column/text"
@@ -56,7 +57,8 @@ func (r *csvReader) read() ([]csvCell, error) {
 	}
 
 	for r.cells = r.cells[:0]; ; {
-		if r.comma != '\t' {
+		mayBeSpace := rest != "" && (rest[0] <= ' ' || rest[0] >= utf8.RuneSelf)
+		if mayBeSpace && r.comma != '\t' {
 			rest = strings.TrimLeftFunc(rest, unicode.IsSpace)
 		}
 		cell := csvCell{quoted: strings.HasPrefix(rest, `"`)}
@@ -101,6 +103,9 @@ func (r *csvReader) quoted(rest string) (value, after string, err error) {
 				return "", "", err
 			}
 		case strings.HasPrefix(rest[end+1:], `"`):
+			if b.Cap() == 0 {
+				b.Grow(min(len(rest), 256))
+			}
 			b.WriteString(rest[:end+1])
 			rest = rest[end+2:]
 		case b.Len() == 0:
@@ -287,7 +292,7 @@ func (t *reader) storeRecord(cells []csvCell, line int) (some bool, err error) {
 		case t.header.cells[i].text == "" && c.text != "":
 			return false, fmt.Errorf("line %d: %q is in column %d, which has no name in line %d", line, c.text, i+1, t.header.line)
 		case t.ordinals[i] >= 0:
-			if !exact {
+			if c.quoted && !exact { // The reader has trimmed the others.
 				c.text = strings.TrimSpace(c.text)
 			}
 			if (t.hasBOM || !exact) && hasFormulaGuard(c.text) {

@@ -213,7 +213,9 @@ func (t *reader) eachFeature(_ io.Reader, row func(line int) error) error {
 		}
 		clear(t.cells)
 		for name, value := range properties { // unordered: each name sets its own column
-			t.storeMember(member{name, string(value)}, f.line)
+			if o := t.ordinalOfKey(name, f.line); o >= 0 {
+				t.cells[o] = t.cellOf(string(value), o)
+			}
 		}
 
 		if o := t.geo.ordinal; o >= 0 {

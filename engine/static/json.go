@@ -2,7 +2,6 @@ package static
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
@@ -12,43 +11,76 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/column"
+	"signalbox/internal/textfile"
 )
 
 // eachJSON loads each object of JSON Lines or of a JSON array into t.cells, and calls row for it. An absent key is
 // NULL.
+//
+// Lenient reading is slow, so it begins only if the text is not strict JSON. It then starts over, and skips the objects
+// that have been read.
 func (t *reader) eachJSON(text io.Reader, row func(line int) error) error {
-	if t.array {
-		return t.eachLenientJSON(text, 1, row)
+	if t.lenient {
+		return t.eachLenientJSON(text, row)
 	}
 
-	// Lenient reading is slow, so it begins at the first object that needs it.
-	lines := &lineCounter{in: text}
-	in := jsontext.NewDecoder(lines, asUnmarshal...)
-	for {
-		object, err := in.ReadValue()
-		if _, malformed := errors.AsType[*jsontext.SyntacticError](err); malformed {
-			rest := io.MultiReader(bytes.NewReader(in.UnreadBuffer()), text)
-			return t.eachLenientJSON(rest, lines.at(in.InputOffset()), row)
-		} else if err == io.EOF {
+	read, err := t.eachStrictJSON(text, row)
+	if !t.lenient {
+		return err
+	}
+
+	again, err := t.open()
+	if err != nil {
+		return err
+	}
+	defer again.Close()
+	return t.eachLenientJSON(textfile.Reader(again), func(line int) error {
+		if read > 0 {
+			read--
 			return nil
-		} else if err != nil {
-			return cmp.Or(errors.Unwrap(err), err) // the reader's own error
 		}
-
-		line := lines.at(in.InputOffset() - int64(len(object)))
-		if err := t.storeObject(object, line); err != nil {
-			return jsonError(line, err)
-		}
-		if err := row(line); err != nil {
-			return err
-		}
-	}
+		return row(line)
+	})
 }
 
-// eachLenientJSON is eachJSON for text that begins on firstLine, and may have what lenientJSON converts.
-func (t *reader) eachLenientJSON(text io.Reader, firstLine int, row func(line int) error) error {
-	lines := &lineCounter{in: newLenientJSON(text), passed: firstLine - 1}
+// eachStrictJSON is eachJSON as far as the text consists of well-formed objects. It returns their number, and sets
+// t.lenient if there is anything else. That includes an error of the reader, which the lenient reading meets again.
+func (t *reader) eachStrictJSON(text io.Reader, row func(line int) error) (read int, err error) {
+	lines := &lineCounter{in: text}
+	in := jsontext.NewDecoder(lines, asUnmarshal...)
+	isNext := func(kind jsontext.Kind) bool {
+		token, err := in.ReadToken()
+		return err == nil && token.Kind() == kind
+	}
+
+	strict := !t.array || isNext('[')
+	for strict && in.PeekKind() == '{' {
+		strict = isNext('{')
+		line := lines.at(in.InputOffset())
+		strict = strict && t.objects.readMembers(in)
+		if !strict {
+			break
+		}
+
+		t.storeMembers(t.objects.members, line)
+		read++
+		if err := row(line); err != nil {
+			return read, err
+		}
+	}
+
+	strict = strict && (!t.array || isNext(']'))
+	if strict {
+		_, err := in.ReadToken()
+		strict = err == io.EOF
+	}
+	t.lenient = !strict
+	return read, nil
+}
+
+// eachLenientJSON is eachJSON for text that may have what lenientJSON converts.
+func (t *reader) eachLenientJSON(text io.Reader, row func(line int) error) error {
+	lines := &lineCounter{in: newLenientJSON(text)}
 	in := json.NewDecoder(lines)
 	if t.array {
 		if _, err := in.Token(); err != nil {
@@ -58,9 +90,10 @@ func (t *reader) eachLenientJSON(text io.Reader, firstLine int, row func(line in
 
 	var object json.RawMessage
 	for in.More() {
-		line := lines.at(in.InputOffset()) // where the object begins
+		line := lines.at(in.InputOffset()) // In an array, that is the line of the comma.
 		err := in.Decode(&object)
 		if err == nil {
+			line = lines.at(in.InputOffset() - int64(len(object)))
 			err = t.storeObject(object, line)
 		}
 		if err != nil {
@@ -133,36 +166,56 @@ func (t *reader) storeObject(object []byte, line int) error {
 		return err
 	}
 
-	clear(t.cells)
-	for _, m := range members {
-		t.storeMember(m, line)
-	}
+	t.storeMembers(members, line)
 	return nil
 }
 
-func (t *reader) storeMember(m member, line int) {
-	o := t.ordinal(m.name)
+// knownKey is the key of a member as it is written, and its column or -1.
+type knownKey struct {
+	quoted  string
+	ordinal int
+}
+
+func (t *reader) storeMembers(members []member, line int) {
+	clear(t.cells)
+	for i, m := range members {
+		// Most objects have the same keys as the previous one, in the same order.
+		if i == len(t.keys) {
+			t.keys = append(t.keys, knownKey{})
+		}
+		key := &t.keys[i]
+		if key.quoted != m.name {
+			*key = knownKey{m.name, t.ordinalOfKey(unquote(m.name), line)}
+		}
+
+		if key.ordinal >= 0 {
+			t.cells[key.ordinal] = t.cellOf(m.value, key.ordinal)
+		}
+	}
+}
+
+// ordinalOfKey is ordinal, and also records that the file has the key.
+func (t *reader) ordinalOfKey(name string, line int) int {
+	o := t.ordinal(name)
 	if o < 0 {
-		t.noteUndeclared(line, m.name)
-		return
+		t.noteUndeclared(line, name)
+	} else {
+		t.named[o] = true
 	}
+	return o
+}
 
-	t.named[o] = true
-	if m.value == "null" {
-		t.cells[o] = cell{}
-		return
+// cellOf returns the cell for a JSON value in a column.
+func (t *reader) cellOf(value string, ordinal int) cell {
+	switch {
+	case value == "null":
+		return cell{}
+	case value[0] == '"':
+		value = unquote(value)
+	case t.writesComma && t.schema.Fields[ordinal].Type.Kind.IsNumeric():
+		value = strings.Replace(value, ".", ",", 1)
 	}
-
-	text, kind := m.value, t.schema.Fields[o].Type.Kind
-	if text[0] == '"' {
-		text = unquote(text)
-	} else if t.writesComma && kind.IsNumeric() {
-		text = strings.Replace(text, ".", ",", 1)
-	}
-	if kind.Storage() == column.StoreDict {
-		text = strings.Clone(text) // A stored string must not hold on to its whole object.
-	}
-	t.cells[o] = cell{text, true}
+	return cell{value, true}
 }
 
 // lineCounter is a reader that records where lines end. It maps a decoder's offset to a line, although the decoder

@@ -45,7 +45,7 @@ func TestSplittingObjectsEqualsUnmarshal(t *testing.T) {
 		valid++
 		got := map[string]string{}
 		for _, m := range list {
-			got[m.name] = m.value
+			got[unquote(m.name)] = m.value
 		}
 		if !maps.EqualFunc(got, want, func(g string, w json.RawMessage) bool { return g == string(w) }) {
 			t.Fatalf("%q: got %q, want %q", object, got, want)
@@ -62,13 +62,23 @@ func TestStrictReadingFirstChangesNoRowOrError(t *testing.T) {
 	schema := &column.Schema{Time: -1, Fields: []column.Field{{Name: "a", Type: column.Of(column.String)}}}
 	pieces := []string{`{"a": 1}`, `{"a": "x"}`, "{\"a\":\n2}", "{}", "\n", "\n", "\n", " ", `{"a": NaN}`, "// note\n", `{"a": `, "]", "7", "null"}
 
-	for range 5000 {
-		var text string
+	for range 2000 {
+		array := rng.IntN(2) == 0
+		var parts []string
 		for range rng.IntN(8) {
-			text += pieces[rng.IntN(1+rng.IntN(len(pieces)))]
+			part := pieces[rng.IntN(1+rng.IntN(len(pieces)))]
+			if array && part[0] == '{' && slices.ContainsFunc(parts, func(p string) bool { return p[0] == '{' }) {
+				parts = append(parts, []string{",", ",\n", "\n,"}[rng.IntN(3)])
+			}
+			parts = append(parts, part)
+		}
+		text := strings.Join(parts, "")
+		if array {
+			text = "[" + text + "]"
 		}
 
-		r := newReader(nil, schema, Options{})
+		r := newReader(Text(text), schema, Options{})
+		r.array = array
 		read := func(each func(io.Reader, func(int) error) error) string {
 			var rows []string
 			err := each(iotest.HalfReader(strings.NewReader(text)), func(line int) error {
@@ -77,7 +87,7 @@ func TestStrictReadingFirstChangesNoRowOrError(t *testing.T) {
 			})
 			return fmt.Sprint(rows, err)
 		}
-		want := read(func(in io.Reader, row func(int) error) error { return r.eachLenientJSON(in, 1, row) })
+		want := read(r.eachLenientJSON)
 		if got := read(r.eachJSON); got != want {
 			t.Fatalf("%q: got %s, want %s", text, got, want)
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"signalbox/engine/column"
-	"signalbox/engine/expr"
 	"signalbox/engine/static/values"
 )
 
@@ -41,8 +40,7 @@ func ReadPages(pages []Open, schema *column.Schema, o PageOptions) (*Pages, erro
 
 	// The first pass examines the values of all pages.
 	var readers []*reader
-	var file *values.File
-	var columns []*values.Column
+	var c *converter
 	rows := 0
 	for i, open := range pages {
 		t := newReader(open, schema, Options{Partly: true, Check: o.Check})
@@ -52,9 +50,9 @@ func ReadPages(pages []Open, schema *column.Schema, o PageOptions) (*Pages, erro
 			return nil, inPage(i, err)
 		}
 		if i == 0 {
-			file, columns = t.newColumns()
+			c = t.newConverter()
 		}
-		n, err := t.look(columns, MaxRows)
+		n, _, err := t.firstPass(c, MaxRows, nil)
 		if err != nil {
 			return nil, inPage(i, err)
 		}
@@ -63,11 +61,11 @@ func ReadPages(pages []Open, schema *column.Schema, o PageOptions) (*Pages, erro
 	}
 
 	// Where the notation has changed since the previous fetch, also prepare to read the column in the earlier way.
-	out := &Pages{Lacks: lackingColumns(readers), Notations: file.Settle(columns, o.Declared, o.Earlier)}
-	before := make([]*values.Column, len(columns))
-	for i, c := range columns {
+	out := &Pages{Lacks: lackingColumns(readers), Notations: c.file.Settle(c.columns, o.Declared, o.Earlier)}
+	before := make([]*values.Column, len(c.columns))
+	for i, in := range c.columns {
 		if out.Notations[i] != o.Earlier[i] {
-			before[i] = c.Under(o.Declared, o.Earlier[i])
+			before[i] = in.Under(o.Declared, o.Earlier[i])
 		}
 	}
 
@@ -77,8 +75,8 @@ func ReadPages(pages []Open, schema *column.Schema, o PageOptions) (*Pages, erro
 	}
 	out.Batch = column.NewBatch(schema, rows)
 	for i, t := range readers {
-		earlierRow := t.rereader(before)
-		err := t.convert(columns, func(_ int, row []column.Datum) error {
+		earlierRow := t.rereader(c, before)
+		err := t.secondPass(c, 0, func(_ int, row []column.Datum) error {
 			if earlier := earlierRow(row); earlier != nil {
 				if err := o.Reread(earlier, row); err != nil {
 					return err
@@ -90,7 +88,10 @@ func ReadPages(pages []Open, schema *column.Schema, o PageOptions) (*Pages, erro
 			return nil, inPage(i, err)
 		}
 	}
-	out.Batch = out.Frozen()
+	if err := o.Check(out.Batch, rows); err != nil {
+		return nil, err
+	}
+	out.Batch = finished(out.Batch)
 	return out, nil
 }
 
@@ -108,20 +109,13 @@ func lackingColumns(pages []*reader) (names []string) {
 // rereader returns a function that parses the current row again, with the given readers for those columns where they
 // are not nil. The function returns the row with the other values, or nil if no value differs. A value that such a
 // reader cannot parse counts as unchanged.
-func (t *reader) rereader(readers []*values.Column) func(row []column.Datum) []column.Datum {
-	parsers := make([]func(string) (column.Datum, bool), len(readers))
-	for i, in := range readers {
-		if in != nil {
-			parsers[i], _ = expr.Parser(t.schema.Fields[i].Type) // Numbers and times always have a parser.
-		}
-	}
-
+func (t *reader) rereader(c *converter, readers []*values.Column) func(row []column.Datum) []column.Datum {
 	return func(row []column.Datum) (other []column.Datum) {
-		for i, parse := range parsers {
-			if parse == nil || row[i].Null {
+		for i, in := range readers {
+			if in == nil || row[i].Null {
 				continue
 			}
-			value, err := t.value(readers[i], parse, t.cells[i], i)
+			value, err := t.value(in, c.parsers[i], i)
 			if err != nil || column.Compare(t.schema.Fields[i].Type, value, row[i]) == 0 {
 				continue
 			}

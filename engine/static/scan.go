@@ -15,11 +15,15 @@ import (
 
 // Scan is Read for files of any size. It passes each row to use, where the row is valid only during the call.
 // Options.Refuse is required, and also receives the malformed lines of CSV and JSON Lines. Scan returns the notes that
-// Read puts in Table.Notes.
+// Read puts in Table.Notes. If it fails, use may already have received rows.
 func Scan(open Open, schema *column.Schema, o Options, use func(line int, row []column.Datum) error) ([]string, error) {
 	t := newReader(open, schema, o)
-	t.malformed = func(int, error) {} // Only the second pass reports malformed lines.
-	columns, _, err := t.learn(math.MaxInt)
+	t.malformed = func(int, error) { t.inDoubt = true } // Only the second pass reports malformed lines.
+	if err := t.detectFormat(); err != nil {
+		return nil, err
+	}
+	c := t.newConverter()
+	_, used, err := t.firstPass(c, math.MaxInt, use)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +34,7 @@ func Scan(open Open, schema *column.Schema, o Options, use func(line int, row []
 	if o.Columns != nil {
 		o.Columns(t.named)
 	}
-	return t.notes(), t.convert(columns, use)
+	return t.notes(), t.secondPass(c, used, use)
 }
 
 // isJSONLines reports whether the first line of text is a complete JSON object.

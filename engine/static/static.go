@@ -7,16 +7,14 @@ package static
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/expr"
-	"signalbox/engine/static/values"
 	"signalbox/internal/spelling"
 	"signalbox/internal/textfile"
 )
@@ -24,8 +22,8 @@ import (
 // MaxRows limits the number of rows of a static table.
 const MaxRows = 10_000_000
 
-// Open opens the input. It is called several times, because all values of a column must be examined before any of them
-// is interpreted.
+// Open opens the input. It is called once for the beginning of the file and once for its rows, and again if those
+// cannot be interpreted without knowing the whole file.
 type Open func() (io.ReadCloser, error)
 
 // Text returns an Open for a string.
@@ -52,9 +50,9 @@ type Options struct {
 
 	// Export treats an unnamed first CSV column as a row index, which is ignored, and an unquoted \N as NULL.
 	Export bool
-	// Columns, if set, is called by Scan with the declared columns that the file has.
+	// Columns, if set, is called by Scan, after its first pass, with the declared columns that the file has.
 	Columns func(present []bool)
-	// Parsing, if set, observes each value in the form in which CAST receives it.
+	// Parsing, if set, observes each value other than a plain number, in the form in which CAST receives it.
 	Parsing func(ordinal int, text string)
 	// Filled marks the columns that the caller supplies if the file lacks them. It may be nil.
 	Filled []bool
@@ -62,8 +60,8 @@ type Options struct {
 	// GeoJSON requires the file to be GeoJSON. Read recognizes a FeatureCollection even without it.
 	GeoJSON bool
 
-	// Check, if set, is called periodically with the rows read so far and the total number of rows. An error from it
-	// ends Read.
+	// Check, if set, is called periodically with the rows read so far, and the number of rows that the file is
+	// known to have. An error from it ends Read.
 	Check func(read *column.Batch, rows int) error
 }
 
@@ -80,8 +78,8 @@ type cell struct {
 	ok   bool
 }
 
-// reader reads a file in two passes. The first (learn) finds out how numbers and dates are written, and the second
-// (convert) parses the rows.
+// reader reads a file. Its first pass finds out how numbers and dates are written, and converts the rows as long as
+// that leaves no doubt. Most files need no second pass. See passes.go.
 type reader struct {
 	Options
 	schema *column.Schema
@@ -98,6 +96,9 @@ type reader struct {
 
 	cells   []cell // the current row, by column
 	objects objectSplitter
+	keys    []knownKey // the keys of earlier JSON objects, by position
+	inDoubt bool       // the first pass has left something to the second
+	lenient bool       // the file has turned out not to be strict JSON
 
 	// These fields match the names in the file with the declared columns.
 	named          []bool         // for each column, whether the file has it
@@ -120,85 +121,85 @@ type reader struct {
 // NULL.
 func Read(open Open, schema *column.Schema, o Options) (*Table, error) {
 	t := newReader(open, schema, o)
-	columns, rows, err := t.learn(MaxRows)
+	if err := t.detectFormat(); err != nil {
+		return nil, err
+	}
+
+	// If Check fails in the first pass, the pass goes on counting, so that Check can report the size of the whole file.
+	batch := column.NewBatch(schema, 0)
+	var tooLarge error
+	c := t.newConverter()
+	c.file.MayGuess = true
+	rows, used, err := t.firstPass(c, MaxRows, func(_ int, row []column.Datum) error {
+		if tooLarge == nil {
+			tooLarge = t.appendRow(batch, row, batch.Len+1)
+		}
+		return nil
+	})
+	if err == nil {
+		err = cmp.Or(t.check(batch, rows), tooLarge)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if o.Check != nil {
-		if err := o.Check(column.NewBatch(schema, 0), rows); err != nil {
-			return nil, err
-		}
+
+	if c.file.GuessedWrong() {
+		batch = column.NewBatch(schema, rows)
+		used = 0
+		t.inDoubt = true
+	}
+	err = t.secondPass(c, used, func(_ int, row []column.Datum) error { return t.appendRow(batch, row, rows) })
+	if err == nil {
+		err = t.check(batch, rows)
 	}
 
-	out := &Table{Batch: column.NewBatch(schema, rows), Lacks: t.missing()}
+	out := &Table{Batch: finished(batch), Lacks: t.missing()}
 	if rows > 0 {
 		out.Notes = t.notes()
 	}
-	err = t.convert(columns, func(_ int, row []column.Datum) error { return t.appendRow(out.Batch, row, rows) })
-	if endsWithTotals(out.Batch) {
+	if endsWithTotals(batch) {
 		out.Notes = append(out.Notes, "the last row has the sums of all others: take it out if it is a total")
 	}
-	out.Batch = out.Frozen() // No more rows will be added.
 	return out, err
 }
 
 // checkEvery is the number of rows between two calls of Options.Check.
 const checkEvery = 1024
 
-// appendRow appends a row to a batch, and calls Options.Check when that is due. rows is the total number of rows.
+// appendRow appends a row to a batch, and calls Options.Check when that is due. rows is the number of rows that the
+// file is known to have.
 func (t *reader) appendRow(to *column.Batch, row []column.Datum, rows int) error {
 	to.AppendRow(row...)
-	if t.Check != nil && (to.Len%checkEvery == 0 || to.Len == rows) {
-		return t.Check(to, rows)
+	if to.Len%checkEvery != 0 {
+		return nil
 	}
+
+	if err := t.check(to, rows); err != nil {
+		return err
+	}
+	to.Reserve(checkEvery)
 	return nil
+}
+
+func (t *reader) check(read *column.Batch, rows int) error {
+	if t.Check == nil {
+		return nil
+	}
+	return t.Check(read, rows)
+}
+
+// finished returns the rows of a batch that gets no more, without its spare capacity and the indexes of its
+// dictionaries.
+func finished(b *column.Batch) *column.Batch {
+	for i, c := range b.Cols {
+		b.Cols[i] = c.Clone().Frozen()
+	}
+	return b
 }
 
 func newReader(open Open, schema *column.Schema, o Options) *reader {
 	return &reader{Options: o, schema: schema, open: open, cells: make([]cell, len(schema.Fields)),
 		named: make([]bool, len(schema.Fields)), ordinalOf: map[string]int{}}
-}
-
-// learn is the first pass. It returns a reader for the values of each column, and the number of rows, which must not
-// exceed most.
-func (t *reader) learn(most int) ([]*values.Column, int, error) {
-	if err := t.detectFormat(); err != nil {
-		return nil, 0, err
-	}
-	_, columns := t.newColumns()
-	rows, err := t.look(columns, most)
-	return columns, rows, err
-}
-
-// newColumns returns a new value reader for each column, and the state that they share.
-func (t *reader) newColumns() (*values.File, []*values.Column) {
-	file := &values.File{Exact: t.json || t.Exact, Plain: t.json || t.header.comma == ','}
-	columns := make([]*values.Column, len(t.schema.Fields))
-	for i, f := range t.schema.Fields {
-		columns[i] = file.Column(f.Type.Kind)
-	}
-	return file, columns
-}
-
-// look passes every value to the reader of its column, and counts the rows. It then checks the names of the file's
-// columns.
-func (t *reader) look(columns []*values.Column, most int) (rows int, err error) {
-	err = t.each(func(line int) error {
-		rows++
-		if rows > most {
-			return fmt.Errorf("line %d: more than %d rows (MaxRows)", line, most)
-		}
-		for i, c := range t.cells {
-			if c.ok {
-				columns[i].Look(c.text)
-			}
-		}
-		return nil
-	})
-	if err == nil {
-		err = t.checkColumnNames()
-	}
-	return rows, err
 }
 
 // detectFormat detects the format of the file. It also finds the header of CSV, and parses all of GeoJSON.
@@ -302,62 +303,6 @@ func (t *reader) changeRow() {
 			t.cells[i] = cell{text, text != ""}
 		}
 	}
-}
-
-// convert is the second pass. It parses the values of each row as CAST does, and passes the row to use. A row that does
-// not fit goes to Options.Refuse if that is set, and otherwise ends the pass with an error.
-func (t *reader) convert(columns []*values.Column, use func(line int, row []column.Datum) error) error {
-	parse := make([]func(string) (column.Datum, bool), len(columns))
-	for i, f := range t.schema.Fields {
-		var err error
-		if parse[i], err = expr.Parser(f.Type); err != nil && t.named[i] {
-			if t.malformed != nil {
-				return fmt.Errorf("column %s: %s cannot be read from CSV or JSON; use Parquet", f.Name, f.Type)
-			}
-			return fmt.Errorf("column %s: a static table has no %s; declare it STRING, and write from_json(%s, '%s') in the query",
-				f.Name, f.Type, f.Name, f.Type)
-		}
-	}
-
-	row := make([]column.Datum, len(columns))
-	return t.each(func(line int) error {
-		for i, c := range t.cells {
-			var err error
-			if row[i], err = t.value(columns[i], parse[i], c, i); err != nil && t.Refuse != nil {
-				t.Refuse(line, err)
-				return nil
-			}
-			if err != nil {
-				return fmt.Errorf("line %d, %w", line, err)
-			}
-		}
-		return use(line, row)
-	})
-}
-
-// value converts a cell of column i. in normalizes the cell's text, and parse turns the result into a value.
-func (t *reader) value(in *values.Column, parse func(string) (column.Datum, bool), c cell, i int) (column.Datum, error) {
-	if !c.ok {
-		return column.NullDatum, nil
-	}
-
-	f := t.schema.Fields[i]
-	text, err := in.Text(c.text)
-	if err == nil && t.adjust != nil {
-		text, err = t.adjust(i, text)
-	}
-	if err != nil {
-		return column.NullDatum, fmt.Errorf("column %s: %w", f.Name, err)
-	}
-
-	if t.Parsing != nil {
-		t.Parsing(i, text)
-	}
-	d, ok := parse(text)
-	if !ok {
-		return d, fmt.Errorf("column %s: %s is not %s", f.Name, strconv.Quote(c.text), f.Type)
-	}
-	return d, nil
 }
 
 // ordinal returns the declared column for a name in the file, or -1. Case is ignored and spaces match underscores, so

@@ -162,7 +162,7 @@ func (m *Import) readTable(ctx context.Context, file *os.File, pivoted bool) (no
 
 	open := func() (io.ReadCloser, error) {
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
-			return nil, fmt.Errorf("CSV and JSON are read twice, so they cannot come from a pipe: %w", err)
+			return nil, fmt.Errorf("CSV and JSON may be read twice, so they cannot come from a pipe: %w", err)
 		}
 		plain, err := replay.Decompress(file)
 		return io.NopCloser(plain), err

@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -166,10 +165,9 @@ func checkSheet(text string, schema *column.Schema, o static.Options) error {
 	o.Columns = func(present []bool) { hasTime = present[schema.Time] }
 	o.Refuse = func(int, error) {}
 	o.Parsing = nil
-	// io.EOF stops the scan at the first row.
-	_, err := static.Scan(static.Text(text), schema, o, func(int, []column.Datum) error { return io.EOF })
+	_, err := static.Scan(static.Text(text), schema, o, func(int, []column.Datum) error { return nil })
 	switch {
-	case err != nil && !errors.Is(err, io.EOF):
+	case err != nil:
 		return err
 	case !hasTime:
 		return fmt.Errorf("it has no column %s: name its time with --column %[1]s=NAME",

@@ -180,14 +180,11 @@ func (c *Column) chooseDecimalMark(text, withPoint, withComma string) (byte, err
 		group = ','
 	}
 
-	known := c.marks
-	if known == (marks{}) {
-		known = c.file.marks
-	}
-
-	switch {
-	case pointed && (c.file.Exact || (c.file.Plain && known == marks{})):
+	switch known := c.knownMarks(); {
+	case pointed && c.takesPoint():
 		return '.', nil
+	case c.file.Unfinished:
+		return 0, errUnfinished
 	case known.only() != 0:
 		return known.only(), nil
 	case isInteger(c.kind) && (!strings.HasSuffix(text, "000") || (c.file.Plain && !pointed)):
@@ -197,6 +194,31 @@ func (c *Column) chooseDecimalMark(text, withPoint, withComma string) (byte, err
 	}
 	err := fmt.Errorf("%q may be %s or %s: write %s or %s0", text, thousands, fraction, thousands, fraction)
 	return 0, &AmbiguousError{error: err}
+}
+
+// knownMarks returns the decimal marks of the column, or those of the file if the column has shown none.
+func (c *Column) knownMarks() marks {
+	if c.marks == (marks{}) {
+		return c.file.marks
+	}
+	return c.marks
+}
+
+// takesPoint reports whether the point of an ambiguous number such as 1.036 is its decimal mark. It records a guess.
+func (c *Column) takesPoint() bool {
+	f := c.file
+	if f.Exact {
+		return true
+	}
+
+	known := c.knownMarks()
+	takes := !known.comma && (known.point || f.Plain)
+	if takes && f.Unfinished {
+		// Only a decimal comma later in the file can change the answer.
+		takes = f.MayGuess && !f.marks.comma
+		f.guessed = f.guessed || takes
+	}
+	return takes
 }
 
 // truncatingExponent is the smallest exponent at which spreadsheets drop digits from integers.

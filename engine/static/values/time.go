@@ -145,6 +145,9 @@ func (c *Column) time(text string) (string, error) {
 	// Resolve an ambiguous date by the evidence of the column, and then by that of the whole file.
 	found, rest := dateCandidates(text)
 	days := remainingDates(found, none)
+	if len(days) > 1 && c.file.Unfinished {
+		return "", errUnfinished
+	}
 	if len(days) > 1 {
 		days = remainingDates(found, c.orders)
 		if len(days) == 0 {

@@ -7,7 +7,8 @@
 package values
 
 import (
-	"fmt"
+	"errors"
+	"strconv"
 
 	"signalbox/engine/column"
 	"signalbox/internal/quantity"
@@ -20,11 +21,26 @@ type File struct {
 	// Plain says that a point is the decimal mark unless some value shows otherwise. It suits a comma-separated file.
 	Plain bool
 
-	marks  marks  // the decimal marks seen in any column
-	orders orders // the date orders that some column has ruled out
+	// Unfinished says that Look has not seen all values yet. Text then fails for a value whose meaning a later one could
+	// change.
+	Unfinished bool
+	// MayGuess lets an unfinished file read 1.036 with a decimal point while nothing speaks against it. The caller must
+	// ask GuessedWrong at the end.
+	MayGuess bool
+
+	guessed bool   // a point has been taken for the decimal mark by a guess
+	marks   marks  // the decimal marks seen in any column
+	orders  orders // the date orders that some column has ruled out
 }
 
-// Column normalizes the values of one column. Pass all of them to Look before calling Text.
+// errUnfinished is the error of Text for an ambiguous value of an unfinished file.
+var errUnfinished = errors.New("the value depends on the rest of the file")
+
+// GuessedWrong reports whether some number may have been misread because of MayGuess.
+func (f *File) GuessedWrong() bool { return f.guessed && f.marks.comma }
+
+// Column normalizes the values of one column. Pass a value to Look before Text, and all values unless the file is
+// Unfinished.
 type Column struct {
 	file   *File
 	kind   column.Kind
@@ -41,7 +57,11 @@ func (f *File) Column(kind column.Kind) *Column { return &Column{file: f, kind: 
 func (c *Column) Look(text string) {
 	switch {
 	case isNumber(c.kind):
-		c.lookAtNumber(text)
+		if n, ok := parsePlain(text); ok {
+			c.lookAtPlain(n)
+		} else {
+			c.lookAtNumber(text)
+		}
 	case isTime(c.kind):
 		no := ordersRuledOutBy(text)
 		c.orders |= no
@@ -58,7 +78,7 @@ func (c *Column) Text(text string) (string, error) {
 		return c.time(text)
 	case c.kind == column.Boolean:
 		if b, ok := quantity.Bool(text); ok {
-			return fmt.Sprint(b), nil
+			return strconv.FormatBool(b), nil
 		}
 	}
 	return text, nil
