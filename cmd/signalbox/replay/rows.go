@@ -12,6 +12,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/static"
+	"signalbox/internal/lists"
 )
 
 // timeNames are common names of a time column. A file's column with such a name supplies the event time if no other
@@ -174,7 +175,7 @@ func (s *source) readRows(name string, in io.Reader, head string) (*rowsInput, e
 		return out, out.read(name, f, static.Text(text))
 	}
 
-	// Package static reads its input twice, so a file is opened again and standard input is buffered.
+	// Package static may read its input twice, so a file is opened again and standard input is buffered.
 	open := static.Open(func() (io.ReadCloser, error) {
 		file, plain, err := s.r.openInput(name)
 		return struct {
@@ -212,10 +213,23 @@ func (r *rowsInput) read(name string, f *streamMatch, open static.Open) error {
 	columnName := func(name string) string {
 		return cmp.Or(f.names[name], f.unmatched(cmp.Or(run.opt.Columns[name], name)))
 	}
-	t, err := static.Read(open, f.stream.Schema, static.Options{Partly: true, Name: columnName, Refuse: func(line int, why error) {
+	refuse := func(line int, why error) {
 		run.refusedLines++
 		run.report("%s:%d: refused: %v", name, line, why)
-	}})
+	}
+
+	// Any text fits a STRING column, so one that no query reads need not be stored.
+	unread := lists.Map(f.stream.Schema.Fields, func(c column.Field) bool {
+		return c.Type.Kind == column.String && !slices.Contains(r.s.names[f.stream.Name], c.Name)
+	})
+	withoutUnread := func(ordinal int, value string) string {
+		if unread[ordinal] {
+			return ""
+		}
+		return value
+	}
+
+	t, err := static.Read(open, f.stream.Schema, static.Options{Partly: true, Name: columnName, Value: withoutUnread, Refuse: refuse})
 	if err != nil {
 		return err
 	}
