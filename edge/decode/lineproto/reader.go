@@ -213,21 +213,9 @@ func (r *Reader) begin(st *stream) {
 		return
 	}
 
-	firstBatch := true // start has not created the columns yet
-	for _, c := range st.batch.Cols {
-		if c != nil {
-			firstBatch = false
-		}
-	}
 	if st.start(r.opt.Rows) {
 		// The remembered series hold codes of a dictionary that has been replaced.
 		r.known.reset()
-	}
-	if firstBatch {
-		st.shapes = nil
-	}
-	for _, s := range st.shapes {
-		st.bind(s)
 	}
 	r.order = append(r.order, st)
 }

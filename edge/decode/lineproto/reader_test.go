@@ -218,6 +218,38 @@ bus,bus=B1 speed=3.5,bus="B2" 4
 	}
 }
 
+// Wide rows lack other fields in every line, so they have more shapes than the scanner remembers.
+func TestScannerTakesSparseLinesAndEscapes(t *testing.T) {
+	fields := []string{"passengers=%di", "capacity=-%di", "speed=%d.5", "lat=%d", "lon=0.%d", "small=%di", "f32=%d.1",
+		`note="{\"a\":%d}\\"`, `bus="%d"`, "other=%d"}
+	odd := []string{"speed=%di", "small=9%d000i", `note="\n%d"`, `note="\%d"`, `note="%d\"`, "door=t%d", "=%d", "new%d=1"}
+	for seed := range uint64(20) {
+		rng := rand.New(rand.NewPCG(seed, 1))
+		var text []byte
+		const lines = 300
+		for line := range lines {
+			text = fmt.Appendf(text, "%s,bus=B%d door=t", []string{"bus", "bus", "ferry"}[rng.IntN(3)], rng.IntN(3))
+			for _, i := range rng.Perm(len(fields))[:rng.IntN(len(fields))] {
+				field := fields[i]
+				if seed > 0 && rng.IntN(50) == 0 {
+					field = odd[rng.IntN(len(odd))]
+				}
+				text = fmt.Appendf(text, ","+field, rng.IntN(100))
+			}
+			text = fmt.Appendf(text, " %d\n", line)
+		}
+		sameAsLibrary(t, text)
+
+		r, err := NewReader(bytes.NewReader(text), ReaderOptions{Streams: testStreams(nil)})
+		for err == nil {
+			_, err = r.Next()
+		}
+		if seed == 0 && r.Slow() > lines/6 {
+			t.Errorf("%d of %d lines went through the library", r.Slow(), lines)
+		}
+	}
+}
+
 func TestScannerDoesNotAllocate(t *testing.T) {
 	text := w1Text(8192)
 	src := &repeat{text: text}

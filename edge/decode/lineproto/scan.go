@@ -68,7 +68,7 @@ func (r *Reader) scan() {
 			return
 		}
 		s := r.known.find(hash, buf[w.pos:q])
-		if s == nil || s.shape == nil {
+		if s == nil {
 			return
 		}
 
@@ -81,9 +81,13 @@ func (r *Reader) scan() {
 		}
 
 		// Parse the fields into the next row, and then the timestamp.
-		p := s.shape.scan(w, q+1, st.n)
+		p := -1
+		shape := s.shape
+		if shape != nil {
+			p = shape.scan(w, q+1, st.n)
+		}
 		if p < 0 {
-			p = s.scanOtherShapes(w, q+1)
+			p, shape = s.scanOtherShapes(w, q+1)
 			if p < 0 {
 				break
 			}
@@ -94,7 +98,7 @@ func (r *Reader) scan() {
 		}
 
 		if st.refusal == "" {
-			st.commit(s, r.known.codes, time)
+			st.commit(s, shape, r.known.codes, time)
 			r.total++
 		} else {
 			r.refuseUndeclared(st, buf[w.pos:p])
@@ -109,25 +113,79 @@ func (r *Reader) scan() {
 	}
 }
 
-// scanOtherShapes serves a series with optional fields. It tries the first maxTriedShapes shapes of the stream on the
-// fields that start at the given index, and switches the series to the first shape that fits. It returns what
-// shape.scan does.
-func (s *series) scanOtherShapes(w *window, fields int) int {
+// scanOtherShapes serves a series with optional fields. It tries the other shapes of the stream on the fields that
+// start at the given index, and switches the series to the first that fits. It returns what shape.scan does, and the
+// shape. If there are too many shapes to try, it scans the fields by name.
+func (s *series) scanOtherShapes(w *window, fields int) (int, *shape) {
 	st := s.stream
-	for _, other := range st.shapes[:min(len(st.shapes), maxTriedShapes)] {
+	if len(st.shapes) > maxTriedShapes {
+		return st.scanByName(w, fields), &st.anyShape
+	}
+
+	for _, other := range st.shapes {
 		if other == s.shape {
 			continue
 		}
 		if p := other.scan(w, fields, st.n); p >= 0 {
 			s.shape = other
-			return p
+			return p, other
 		}
+	}
+	return -1, nil
+}
+
+// maxTriedShapes limits scanOtherShapes, because trying more shapes costs more than looking up each field.
+const maxTriedShapes = 8
+
+// scanByName is shape.scan for any sequence of the fields in st.anyShape, whose missing columns it sets for this line.
+func (st *stream) scanByName(w *window, p int) int {
+	buf := w.buf[:w.end+slack]
+	var line []byte // the result of plainLine, once the first string field is reached
+	clear(st.set)
+	for range maxFields {
+		name := buf[p:min(p+maxName+1, len(buf))]
+		i, known := st.fieldIndex[string(name[:max(0, bytes.IndexByte(name, '='))])]
+		if !known {
+			return -1
+		}
+		f := &st.anyShape.fields[i]
+		p += f.klen
+		if p+numberRoom > len(buf) {
+			return -1
+		}
+
+		switch f.op {
+		case opFloat, opFloat32:
+			p = f.float(buf, p, st.n)
+		case opInt, opIntSmall, opIntWide:
+			p = f.int(buf, p, st.n)
+		case opBool:
+			p = f.bool(buf, p, st.n)
+		default:
+			if line == nil {
+				line = w.plainLine(p)
+			}
+			p = f.string(line, p, st.n, &w.unescaped)
+		}
+		if f.col >= 0 {
+			st.set[f.col] = true
+		}
+
+		switch {
+		case p < 0 || (buf[p] != ',' && buf[p] != ' '):
+			return -1
+		case buf[p] == ' ':
+			st.anyShape.missing = st.appendUnset(st.anyShape.missing[:0], st.set)
+			return p + 1
+		}
+		p++
 	}
 	return -1
 }
 
-// maxTriedShapes limits scanOtherShapes, because trying that many shapes costs about as much as the library.
-const maxTriedShapes = 8
+// numberRoom is how many bytes must follow a key, because the number parsers do not check len(buf). It covers the
+// longest number (32 bytes, see longFloat) and its separator.
+const numberRoom = 40
 
 // scanTime parses a timestamp of up to 18 digits, or of 19 if they safely fit an int64, and the line ending after it.
 // It returns the start of the next line and the timestamp, or -1 if the text is anything else.
@@ -167,9 +225,9 @@ func scanTime(buf []byte, p int) (int, int64) {
 
 // commit completes the row whose fields shape.scan has written. It sets the time, and fills each remaining wanted
 // column with the tag of the series, or with NULL. codes is seriesTable.codes.
-func (st *stream) commit(s *series, codes []uint32, time int64) {
+func (st *stream) commit(s *series, shape *shape, codes []uint32, time int64) {
 	st.putTime(time)
-	for _, col := range s.shape.missing {
+	for _, col := range shape.missing {
 		// The series has one dictionary code for each column in st.strs, starting at codes[s.codes]. The code stays
 		// absent if col is not among those columns, or the series lacks that tag.
 		code := absent
@@ -195,9 +253,8 @@ func (s *shape) scan(w *window, p, row int) int {
 	var line []byte // the result of plainLine, once the first string field is reached
 	for i := range s.fields {
 		f := &s.fields[i]
-		// The key is the field's name and '=', and has klen bytes. The number parsers do not check len(buf), so
-		// require 40 bytes after the key. That covers the longest number (32 bytes, see longFloat) and its separator.
-		if p+f.klen+40 > len(buf) {
+		// The key is the field's name and '=', and has klen bytes.
+		if p+f.klen+numberRoom > len(buf) {
 			return -1
 		}
 
@@ -222,7 +279,7 @@ func (s *shape) scan(w *window, p, row int) int {
 			if line == nil {
 				line = w.plainLine(p)
 			}
-			p = f.string(line, p, row)
+			p = f.string(line, p, row, &w.unescaped)
 		}
 
 		if p < 0 {
@@ -423,8 +480,8 @@ func (f *shapeField) bool(buf []byte, p, row int) int {
 	return p
 }
 
-// string parses a quoted string. line is the result of plainLine, so it has no escapes.
-func (f *shapeField) string(line []byte, p, row int) int {
+// string parses a quoted string. line is the result of plainLine, and scratch is reusable memory.
+func (f *shapeField) string(line []byte, p, row int, scratch *[]byte) int {
 	if p >= len(line) || line[p] != '"' {
 		return -1
 	}
@@ -433,8 +490,35 @@ func (f *shapeField) string(line []byte, p, row int) int {
 	if n < 0 {
 		return -1
 	}
+
+	value := line[p : p+n]
+	if bytes.IndexByte(value, '\\') >= 0 {
+		value, n = unescape((*scratch)[:0], line[p:])
+		*scratch = value
+		if n < 0 {
+			return -1
+		}
+	}
 	if f.codes != nil {
-		f.codes[row] = f.dict.CodeBytes(line[p : p+n])
+		f.codes[row] = f.dict.CodeBytes(value)
 	}
 	return p + n + 1
+}
+
+// unescape appends to dst the string that ends at the first unescaped quote of text, and returns the index of that
+// quote. The index is -1 if there is none, or if a backslash precedes anything but a quote or a backslash.
+func unescape(dst, text []byte) ([]byte, int) {
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			return dst, i
+		case '\\':
+			i++
+			if i == len(text) || (text[i] != '"' && text[i] != '\\') {
+				return dst, -1
+			}
+		}
+		dst = append(dst, text[i])
+	}
+	return dst, -1
 }

@@ -15,7 +15,7 @@ const absent = ^uint32(0)
 type series struct {
 	hash   uint64
 	stream *stream
-	shape  *shape // the fields of the latest line, or nil if the scanner cannot parse them
+	shape  *shape // the fields of a recent line, or nil if they have no shape
 	off    uint32 // the text of the series is seriesTable.text[off:off+len]
 	len    uint32
 	codes  uint32 // the index in seriesTable.codes of the first tag code
@@ -157,5 +157,9 @@ func (r *Reader) learn(st *stream, e *entry, line []byte) {
 			r.known.codes = append(r.known.codes, code)
 		}
 	}
+
 	s.shape = st.learnShape(e)
+	if len(st.shapes) > maxTriedShapes {
+		st.learnFields(e)
+	}
 }

@@ -128,15 +128,39 @@ func (st *stream) learnShape(e *entry) *shape {
 		s.fields = append(s.fields, f)
 	}
 
-	for col, w := range st.wanted {
-		if w && !filled[col] && col != st.schema.Time {
-			s.missing = append(s.missing, col)
-		}
-	}
-
+	s.missing = st.appendUnset(nil, filled)
 	st.bind(s)
 	st.shapes = append(st.shapes, s)
 	return s
+}
+
+// appendUnset appends the wanted columns, other than the time, that are not set.
+func (st *stream) appendUnset(list []int, set []bool) []int {
+	for col, w := range st.wanted {
+		if w && !set[col] && col != st.schema.Time {
+			list = append(list, col)
+		}
+	}
+	return list
+}
+
+// learnFields adds the fields of an entry to st.anyShape. A field that has changed its type replaces the earlier one.
+func (st *stream) learnFields(e *entry) {
+	if st.fieldIndex == nil {
+		st.fieldIndex = map[string]int{}
+	}
+
+	for i := range e.fields {
+		f, ok := st.shapeField(&e.fields[i])
+		switch at, known := st.fieldIndex[string(e.fields[i].key)]; {
+		case ok && known:
+			st.anyShape.fields[at] = f
+		case ok && len(st.anyShape.fields) < maxFields:
+			st.fieldIndex[string(e.fields[i].key)] = len(st.anyShape.fields)
+			st.anyShape.fields = append(st.anyShape.fields, f)
+		}
+	}
+	st.bind(&st.anyShape)
 }
 
 // matches reports whether the entry's fields have the shape s.
@@ -175,7 +199,7 @@ func (st *stream) shapeField(f *field) (shapeField, bool) {
 		}
 	}
 
-	key := append(append([]byte{}, f.key...), '=')
+	key := append(append(make([]byte, 0, 64), f.key...), '=')
 	var first [8]byte
 	n := copy(first[:], key)
 	out.klen = len(key)

@@ -24,8 +24,13 @@ type stream struct {
 	micros bool  // the time column is in µs instead of ns
 	unit   int64 // the unit of the input's timestamps, in ns
 
-	shapes  []*shape
-	set     []bool // for each column, whether put has filled it in the current row
+	shapes []*shape
+	// anyShape has all fields that were seen since there have been too many shapes to try, and fieldIndex finds them by
+	// name. See scanByName.
+	anyShape   shape
+	fieldIndex map[string]int
+
+	set     []bool // for each column, whether a tag or field has filled it in the current row
 	tagged  []bool // for each column, whether a tag has ever filled it, so that series may hold its codes
 	refusal string // if the stream is not declared, the detail with which every line is refused
 }
@@ -73,22 +78,33 @@ func newStream(s Stream) (*stream, error) {
 // start prepares the batch for up to the given number of rows. newDicts reports that it replaced a dictionary whose
 // codes remembered series may hold.
 func (st *stream) start(rows int) (newDicts bool) {
+	moved := false // the shapes refer to a column or a dictionary that has been replaced
 	for i, w := range st.wanted {
 		if !w {
 			continue
 		}
 		if st.batch.Cols[i] == nil {
 			st.batch.Cols[i] = column.New(st.schema.Fields[i].Type, rows)
+			moved = true
 		}
 
 		c := st.batch.Cols[i]
 		if c.Dict != nil && c.Dict.Len() > maxDict {
 			c.Dict = column.NewDict()
 			newDicts = true
+			moved = true
 		} else if c.Dict != nil && c.Dict.Len() > maxFieldDict && !st.tagged[i] {
 			c.Dict = column.NewDictSize(maxFieldDict + rows)
+			moved = true
 		}
 		c.Resize(rows)
+	}
+
+	if moved {
+		st.bind(&st.anyShape)
+		for _, s := range st.shapes {
+			st.bind(s)
+		}
 	}
 
 	st.n = 0

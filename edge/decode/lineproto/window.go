@@ -25,9 +25,11 @@ type window struct {
 	base int64 // the offset of buf[0] in the input
 	line int64 // the number of newlines before pos
 
-	// These fields cache the result of isPlain for plainLine.
+	// These fields cache the UTF-8 check of plainLine.
 	checked int64 // the input offset, at the end of a line, up to which the window was checked
-	plain   bool  // isPlain holds from pos up to checked
+	plain   bool  // the text is valid from pos up to checked
+
+	unescaped []byte // scratch space for the scanner
 }
 
 func newWindow(rd io.Reader) *window {
@@ -112,8 +114,8 @@ func (w *window) skipLine() {
 	}
 }
 
-// plainLine cuts buf at the end of the line that contains p. It returns nil if the line is incomplete, has an escape
-// or is not UTF-8.
+// plainLine cuts buf at the end of the line that contains p. It returns nil if the line is incomplete or is not
+// UTF-8.
 func (w *window) plainLine(p int) []byte {
 	n := bytes.IndexByte(w.buf[min(p, w.end):w.end], '\n')
 	if n < 0 {
@@ -124,12 +126,10 @@ func (w *window) plainLine(p int) []byte {
 	if w.base+int64(p) >= w.checked {
 		end := bytes.LastIndexByte(w.buf[:w.end], '\n')
 		w.checked = w.base + int64(end)
-		w.plain = isPlain(w.buf[w.pos:end])
+		w.plain = utf8.Valid(w.buf[w.pos:end])
 	}
-	if !w.plain && !isPlain(w.buf[p:p+n]) {
+	if !w.plain && !utf8.Valid(w.buf[p:p+n]) {
 		return nil
 	}
 	return w.buf[:p+n]
 }
-
-func isPlain(text []byte) bool { return bytes.IndexByte(text, '\\') < 0 && utf8.Valid(text) }
