@@ -65,6 +65,8 @@ type Import struct {
 	sorted sorter
 	record []byte // the record that encode wrote last
 	enc    wire.Encoder
+	// frameBytes is the size of the cells at which a frame is sent.
+	frameBytes int
 
 	constants constants
 	found     contents
@@ -106,6 +108,7 @@ func Begin(ctx context.Context, core *admin.Client, o Options) (*Import, error) 
 	}
 
 	m := &Import{opt: o, core: core, schema: e.Schema(o.Stream), latest: plan.Latest, sorted: sorter{limit: runBytes}}
+	m.frameBytes = maxFrameBytes
 	m.found = newContents(e.Tables()[0])
 	m.forgotten = newForgottenFinder(e.Tables()[0], plan.Forgotten)
 	for _, name := range o.Labels {

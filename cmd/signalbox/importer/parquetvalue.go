@@ -25,6 +25,9 @@ func converter(stored parquet.Type, to column.Type, local func()) func(parquet.V
 	if kind == column.String && to.Kind == column.Binary {
 		from = to
 	}
+	if from.Equal(to) && kind != column.String && kind != column.TimestampNTZ {
+		return func(v parquet.Value) (column.Datum, error) { return read(v), nil }
+	}
 	parse, _ := expr.Parser(to) // nil if the type cannot be parsed from a string
 
 	return func(v parquet.Value) (column.Datum, error) {

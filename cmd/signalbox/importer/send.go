@@ -14,10 +14,12 @@ import (
 	"signalbox/internal/errcode"
 )
 
-// A frame is sent once it has frameRows rows, or frameBytes bytes before compression.
+// A frame is sent once it has frameRows rows, or Import.frameBytes bytes before compression. That limit starts high,
+// and falls whenever a frame has to be split, because each split encodes the rows again.
 const (
-	frameRows  = 16 << 10
-	frameBytes = 2 << 20
+	frameRows     = 16 << 10
+	maxFrameBytes = 2 << 20
+	minFrameBytes = fsm.MaxChunkBytes / 2
 )
 
 var errTooLarge = errcode.Errorf(errcode.Invalid, "a completed reading exceeds %d bytes (MaxChunkBytes)", fsm.MaxChunkBytes)
@@ -66,7 +68,7 @@ func (m *Import) Completed() int { return m.overlap.completed }
 
 // sendAll runs one pass. Each pass repeats the whole comparison with history, and so recounts m.Known.
 func (m *Import) sendAll(ctx context.Context, p pass) error {
-	rows := column.NewBatch(m.schema, 0)
+	rows := m.newFrame(0)
 	bytes := 0
 	done := int64(0)
 	dedup := m.newDeduplicator()
@@ -92,11 +94,11 @@ func (m *Import) sendAll(ctx context.Context, p pass) error {
 			bytes += len(x.cells)
 		}
 
-		if rows.Len < frameRows && bytes < frameBytes {
+		if rows.Len < frameRows && bytes < m.frameBytes {
 			return ctx.Err()
 		}
 		err := m.send(ctx, p, rows)
-		rows = column.NewBatch(m.schema, rows.Len)
+		rows = m.newFrame(rows.Len)
 		bytes = 0
 		m.opt.Progress("sending", done, m.Rows+m.stored)
 		return err
@@ -105,6 +107,17 @@ func (m *Import) sendAll(ctx context.Context, p pass) error {
 		return err
 	}
 	return m.send(ctx, p, rows)
+}
+
+// newFrame returns an empty batch with room for n rows.
+func (m *Import) newFrame(n int) *column.Batch {
+	rows := column.NewBatch(m.schema, n)
+	for _, c := range rows.Cols {
+		if c.Dict != nil {
+			c.Dict = column.NewPackedDict(n)
+		}
+	}
+	return rows
 }
 
 // send sends rows as one frame. If the frame does not fit in a log entry, it splits the rows in half and sends each
@@ -123,6 +136,7 @@ func (m *Import) send(ctx context.Context, p pass, rows *column.Batch) error {
 	if half == 0 {
 		return err
 	}
+	m.frameBytes = max(m.frameBytes*3/4, minFrameBytes)
 	if err := m.send(ctx, p, rows.Slice(0, half)); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"signalbox/engine/column/codec"
+	"signalbox/internal/lists"
 )
 
 // runBytes is the size of a run, which is a group of records that is sorted in memory. Merging takes 4 KiB per run.
@@ -49,7 +50,7 @@ func tempFile(dir string) (*os.File, error) {
 
 func (s *sorter) add(time int64, record []byte) error {
 	from := len(s.data)
-	s.data = codec.AppendBytes(s.data, record)
+	s.data = codec.AppendBytes(lists.Reserve(s.data, len(record)), record)
 	s.index = append(s.index, span{time, int32(from), int32(len(s.data))})
 	if len(s.data) >= s.limit {
 		return s.endRun()
