@@ -1,7 +1,7 @@
 package api
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"net/http"
 	"time"
 
@@ -19,9 +19,8 @@ const maxImportBytes = wire.MaxBatchBytes * 3 / 2
 
 func (s *Server) importStep(w http.ResponseWriter, r *http.Request) (any, error) {
 	var req catalog.ImportRequest
-	dec := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxImportBytes))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(&req); err != nil {
+	body := http.MaxBytesReader(w, r.Body, maxImportBytes)
+	if err := json.UnmarshalRead(body, &req, json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true)); err != nil {
 		return nil, errcode.Errorf(errcode.Invalid, `import: the body must be {"do": "STEP", "stream": "NAME", …}: %w`, err)
 	}
 
