@@ -22,8 +22,8 @@ const loadRowsHelp = `Add and change many rows of an editable table, from CSV, J
   signalbox rows load limits limits.xlsx
   signalbox rows load limits limits.xlsx --replace   also delete the rows that the file does not have
 
-Rows are matched by their key. A column that the file lacks keeps its values. The command first shows what would change,
-and asks on a terminal. Without a terminal, deleting rows needs --yes.`
+Rows are matched by their key. A column that the file lacks keeps its values. Without --yes, the command first shows
+what would change, and asks on a terminal. Without a terminal, deleting rows needs --yes.`
 
 func loadRowsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "load TABLE FILE", Short: "Add and change the rows of a file", Long: loadRowsHelp,
@@ -41,11 +41,12 @@ func loadRowsCommand() *cobra.Command {
 	})
 }
 
-// loadRows shows a dry run of a load, gets confirmation where that is needed, and then loads the rows.
+// loadRows shows a dry run of a load, gets confirmation where that is needed, and then loads the rows. With --yes there
+// is nothing to confirm, so it sends the file only once, and shows what the load did.
 func (a *applyRun) loadRows(ctx context.Context, load api.RowLoad) error {
-	trial := load
-	trial.DryRun = true
-	plan, err := a.core.LoadRows(ctx, trial)
+	first := load
+	first.DryRun = load.DryRun || !a.yes
+	plan, err := a.core.LoadRows(ctx, first)
 	if err != nil {
 		return err
 	}
@@ -58,6 +59,8 @@ func (a *applyRun) loadRows(ctx context.Context, load api.RowLoad) error {
 	case plan.Added+plan.Changed+plan.Deleted == 0:
 		return nil
 	case a.yes:
+		printRowsChanged(a.out, load.Table, plan)
+		return nil
 	case a.interactive:
 		if !a.promptToApply() {
 			return errors.New("nothing was changed")
