@@ -8,13 +8,16 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
 SCHEMA = Path(__file__).with_name("schema.sql")
 BATCH_ROWS = 1000
 PATIENCE_SECONDS = 600
+# A collector without background threads, memory that is mapped from the start, and compiler threads that stay, so that
+# their time can be subtracted.
+STEADY_JVM = ["-XX:+UseSerialGC", "-XX:+AlwaysPreTouch", "-XX:-UseDynamicNumberOfCompilerThreads"]
 
 
 class Usage(NamedTuple):
@@ -50,9 +53,10 @@ def replay(programs: Path, query: Path, data: Path, result: Path) -> Usage:
     return Usage(usage.ru_utime + usage.ru_stime, int(peak_kib) / 1024, " ".join(messages[-1:]))
 
 
-def two_ports() -> tuple[int, int]:
+def two_ports(skip: int = 0) -> tuple[int, int]:
+    """Returns free ports, or if $PORT is set, those that follow the first `skip` from there."""
     if first := int(os.environ.get("PORT", "0")):
-        return first, first + 1
+        return first + skip, first + skip + 1
     with socket.create_server(("127.0.0.1", 0)) as a, socket.create_server(("127.0.0.1", 0)) as b:
         return a.getsockname()[1], b.getsockname()[1]
 
@@ -98,6 +102,16 @@ def stat_seconds(stat: Path) -> float:
 
 def cpu_seconds(pid: int) -> float:
     return stat_seconds(Path(f"/proc/{pid}/stat"))
+
+
+def jvm_seconds(pid: int) -> float:
+    """The CPU time of a JVM without its JIT compiler, whose work a long-running process has behind it."""
+    compiling = 0.0
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        with suppress(OSError):  # the thread has ended
+            if "Compiler" in (thread / "comm").read_text():
+                compiling += stat_seconds(thread / "stat")
+    return cpu_seconds(pid) - compiling
 
 
 def peak_mib(pid: int) -> float:

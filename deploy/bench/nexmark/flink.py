@@ -1,6 +1,7 @@
 """Runs Nexmark queries in a node and in Apache Flink, in turn and on the same events, and checks both against DuckDB.
 
-Prints the CPU microseconds per event of each. The exit status is 0 only if all results are equal.
+Flink runs twice: on files, and on the topics of a Kafka broker, whose work is counted too. Prints the CPU microseconds
+per event of each. The exit status is 0 only if all results are equal.
 """
 
 import argparse
@@ -15,16 +16,24 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from string import Template
+from typing import Any, NamedTuple
 
 import engines
+from broker import Broker, running_broker
 from check import Reference
 from generate import generate
-from py4j.java_gateway import GatewayParameters, JavaGateway, launch_gateway  # type: ignore[import-untyped]
+from py4j.java_gateway import (  # type: ignore[import-untyped]
+    GatewayParameters,
+    JavaGateway,
+    JavaObject,
+    launch_gateway,
+)
 
 HERE = Path(__file__).parent
+STREAMS = ("person", "auction", "bid")
 UPDATING = {"q04", "q09", "q16", "q19"}  # their results are written as a changelog
 # For this top 1, Flink writes each new winner without deleting the previous one. The last row of a key counts.
 UPSERT_KEYS = {"q09": "id"}
@@ -47,40 +56,80 @@ MINI_BATCH_SETTINGS = {
     "table.optimizer.agg-phase-strategy": "ONE_PHASE",
 }
 
-# A heap that never grows, and compiler threads that stay, so that their time can be subtracted.
-JAVA_OPTIONS = ["-Xms3g", "-Xmx3g", "-Xmn1500m", "-XX:+UseSerialGC", "-XX:+AlwaysPreTouch"]
-JAVA_OPTIONS += ["-XX:-UseDynamicNumberOfCompilerThreads"]
+JAVA_OPTIONS = ["-Xms3g", "-Xmx3g", "-Xmn1500m", *engines.STEADY_JVM]
 JAVA_OPTIONS += [f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in ("lang", "nio", "time", "util")]
+
+
+# About a thousand events per request, as the node's agent gets them. Kafka's default of 16 KiB costs the broker more.
+PRODUCER_OPTIONS = "'properties.batch.size' = '262144', 'properties.linger.ms' = '1000'"
+
+# For each stream, the options of the table that reads it.
+Sources = dict[str, str]
+
+
+class Cost(NamedTuple):
+    """CPU seconds."""
+
+    flink: float
+    broker: float
+
+    def beyond(self, start_up: "Cost") -> "Cost":
+        return Cost(self.flink - start_up.flink, max(0, self.broker - start_up.broker))
+
+
+class Inputs(NamedTuple):
+    warm_up: Sources
+    start_up: Sources
+    measured: Sources
+
+
+def files(data: Path) -> Sources:
+    return {stream: f"'connector' = 'filesystem', 'path' = '{data}/flink/{stream}.csv'" for stream in STREAMS}
 
 
 class Flink:
     """One JVM, in which each query is a job with parallelism 1, state on the heap, checkpoints and a file sink."""
 
-    def __init__(self, gateway: JavaGateway, pid: int, folder: Path) -> None:
+    def __init__(self, gateway: JavaGateway, pid: int, folder: Path, broker: Broker) -> None:
         self.api = gateway.jvm.org.apache.flink.table.api
         self.pid = pid
         self.output = folder / "output"
+        self.broker = broker
+        self.topics = 0
 
-    def cpu_seconds(self) -> float:
-        """Leaves out the JIT compiler, whose work a long-running job has behind it."""
-        compiling = 0.0
-        for thread in Path(f"/proc/{self.pid}/task").iterdir():
-            with suppress(OSError):  # the thread has ended
-                if "Compiler" in (thread / "comm").read_text():
-                    compiling += engines.stat_seconds(thread / "stat")
-        return engines.cpu_seconds(self.pid) - compiling
+    def cpu_seconds(self) -> Cost:
+        return Cost(engines.jvm_seconds(self.pid), engines.jvm_seconds(self.broker.pid))
 
-    def run(self, query: str, data: Path) -> tuple[float, list[str]]:
-        """Returns the CPU seconds of one job, and the columns of its result."""
+    def session(self, more_settings: dict[str, str]) -> JavaObject:
         shutil.rmtree(self.output, ignore_errors=True)
-        settings = SETTINGS | {"execution.checkpointing.dir": (self.output / "checkpoints").as_uri()}
-        if query in MINI_BATCHED:
-            settings |= MINI_BATCH_SETTINGS
-
+        settings = SETTINGS | {"execution.checkpointing.dir": (self.output / "checkpoints").as_uri()} | more_settings
         session = self.api.TableEnvironment.create(self.api.EnvironmentSettings.inStreamingMode())
         for key, value in settings.items():
             session.getConfig().set(key, value)
-        for statement in (HERE / "flink/schema.sql").read_text().replace("$data", str(data / "flink")).split(";"):
+        return session
+
+    def publish(self, data: Path) -> tuple[float, Sources]:
+        """Sends each line of the files to a new topic of its stream. Returns the broker's CPU seconds and the topics."""
+        session = self.session({})
+        inserts = session.createStatementSet()
+        sources: Sources = {}
+        for stream, file in files(data).items():
+            self.topics += 1
+            topic = f"'connector' = 'kafka', 'topic' = '{stream}{self.topics}'"
+            topic += f", 'properties.bootstrap.servers' = '{self.broker.address}'"
+            session.executeSql(f"CREATE TABLE {stream}_file (line STRING) WITH ('format' = 'raw', {file})")
+            session.executeSql(f"CREATE TABLE {stream} (line STRING) WITH ('format' = 'raw', {topic}, {PRODUCER_OPTIONS})")
+            inserts.addInsertSql(f"INSERT INTO {stream} SELECT line FROM {stream}_file")
+            sources[stream] = f"{topic}, 'scan.startup.mode' = 'earliest-offset', 'scan.bounded.mode' = 'latest-offset'"
+
+        before = self.cpu_seconds()
+        getattr(inserts.execute(), "await")()
+        return self.cpu_seconds().beyond(before).broker, sources
+
+    def run(self, query: str, sources: Sources) -> tuple[Cost, list[str]]:
+        """Returns the cost of one job, and the columns of its result."""
+        session = self.session(MINI_BATCH_SETTINGS if query in MINI_BATCHED else {})
+        for statement in Template((HERE / "flink/schema.sql").read_text()).substitute(sources).split(";"):
             session.executeSql(statement)
 
         table = session.sqlQuery((HERE / f"flink/{query}.sql").read_text())
@@ -89,7 +138,16 @@ class Flink:
 
         before = self.cpu_seconds()
         getattr(table.executeInsert(sink), "await")()
-        return self.cpu_seconds() - before, list(table.getResolvedSchema().getColumnNames())
+        return self.cpu_seconds().beyond(before), list(table.getResolvedSchema().getColumnNames())
+
+    def measure(self, query: str, inputs: Inputs, result: Path) -> Cost:
+        """Returns the cost of a query beyond that of starting a job, and writes its final rows."""
+        start_up = min(self.run(query, inputs.start_up)[0] for _ in range(3))
+        cost, columns = self.run(query, inputs.measured)
+        if cost.flink <= start_up.flink:
+            sys.exit(f"{query}: Flink's start-up hides its work; use more --events, or a quieter machine")
+        self.write_result(query, columns, result)
+        return cost.beyond(start_up)
 
     def committed_lines(self) -> Iterator[str]:
         """The output of the last job, in the order in which it was written."""
@@ -122,10 +180,10 @@ def final_rows(changelog: Iterator[str], columns: list[str], upsert_key: str | N
 
 
 @contextmanager
-def running_flink(folder: Path) -> Iterator[Flink]:
+def running_flink(folder: Path, broker: Broker) -> Iterator[Flink]:
     options = [*JAVA_OPTIONS, f"-Djava.io.tmpdir={folder}"]
     port, process = launch_gateway(
-        classpath=f"{os.environ['FLINK_LIB']}/*",
+        classpath=f"{os.environ['FLINK_LIB']}/*:{os.environ['CONNECTOR_LIB']}/*",
         javaopts=options,
         die_on_exit=True,
         redirect_stderr=subprocess.DEVNULL,
@@ -133,7 +191,7 @@ def running_flink(folder: Path) -> Iterator[Flink]:
     )
     gateway = JavaGateway(gateway_parameters=GatewayParameters(port=port))
     try:
-        yield Flink(gateway, process.pid, folder)
+        yield Flink(gateway, process.pid, folder, broker)
     finally:
         gateway.shutdown()  # or Python would report each object that it can no longer release
         process.kill()
@@ -145,7 +203,7 @@ def make_events(data: Path, events: int, seed: int) -> Path:
     generate(data, events, seed, start=(int(time.time()) - events // 1000 - 60) // 600 * 600)
 
     (data / "flink").mkdir(exist_ok=True)
-    for stream in ("person", "auction", "bid"):
+    for stream in STREAMS:
         with (data / f"{stream}.csv").open() as source, (data / f"flink/{stream}.csv").open("w") as copy:
             source.readline()
             shutil.copyfileobj(source, copy)
@@ -157,41 +215,56 @@ def verdict(reference: Reference, query: str, result: Path) -> str:
     return "equal" if missing == surplus == 0 else f"{missing} missing, {surplus} surplus"
 
 
+def publish_all(flink: Flink, warm_up: Path, start_up: Path, data: Path) -> tuple[float, Inputs]:
+    """Returns the CPU seconds in which the broker receives and stores the measured events, and all topics."""
+    _, warm_up_topics = flink.publish(warm_up)
+    flink.publish(data)  # The broker's code runs once per batch, so it warms up slowly.
+    creating, start_up_topics = flink.publish(start_up)
+    seconds, topics = flink.publish(data)
+    return max(0, seconds - creating), Inputs(warm_up_topics, start_up_topics, topics)
+
+
 def compare(flink: Flink, folder: Path, args: argparse.Namespace) -> bool:
     """Prints a line per query, and returns whether all results are equal."""
     programs = Path(os.environ.get("BIN", "bin")).resolve()
     warm_up = make_events(folder / "warm-up", WARM_UP_EVENTS, args.seed)
     start_up = make_events(folder / "start-up", START_UP_EVENTS, args.seed)
     data = make_events(folder / "measured", args.events, args.seed)
+    receiving, topics = publish_all(flink, warm_up, start_up, data)
+    inputs = {"files": Inputs(files(warm_up), files(start_up), files(data)), "kafka": topics}
+
     reference = Reference(data)
     result = folder / "result.csv"
-    ratios: list[float] = []
-    verdicts: set[str] = set()
+    ratios: list[tuple[float, float]] = []
+    all_equal = True
 
-    print("query\tnode_us\tflink_us\tratio\tnode_result\tflink_result")
+    print("query\tnode_us\tflink_files_us\tratio\tflink_kafka_us\tbroker_us\tratio\tresults")
     for query in args.queries:
-        flink.run(query, warm_up)
+        for source in inputs.values():
+            flink.run(query, source.warm_up)
+
         node_seconds: list[float] = []
-        flink_seconds: list[float] = []
+        costs: dict[str, list[Cost]] = {name: [] for name in inputs}
+        verdicts: list[tuple[str, str]] = []
         for _ in range(args.repeat):
             node_seconds.append(engines.node(programs, HERE / f"queries/{query}.sql", data, result).cpu_seconds)
-            node_verdict = verdict(reference, query, result)
+            verdicts.append(("node", verdict(reference, query, result)))
+            for name, source in inputs.items():
+                costs[name].append(flink.measure(query, source, result))
+                verdicts.append((name, verdict(reference, query, result)))
 
-            planning = min(flink.run(query, start_up)[0] for _ in range(3))
-            seconds, columns = flink.run(query, data)
-            if seconds <= planning:
-                sys.exit(f"{query}: Flink's start-up hides its work; use more --events, or a quieter machine")
-            flink_seconds.append(seconds - planning)
-            flink.write_result(query, columns, result)
-            flink_verdict = verdict(reference, query, result)
-            verdicts |= {node_verdict, flink_verdict}
+        on_topics = min(costs["kafka"], key=sum)
+        seconds = (min(node_seconds), min(costs["files"]).flink, on_topics.flink, receiving + on_topics.broker)
+        node, alone, consumer, broker = (s / args.events * 1e6 for s in seconds)
+        ratios.append((node / alone, node / (consumer + broker)))
+        wrong = "; ".join(f"{name}: {text}" for name, text in verdicts if text != "equal")
+        all_equal = all_equal and not wrong
+        figures = f"{node:.1f}\t{alone:.1f}\t{ratios[-1][0]:.2f}\t{consumer:.1f}\t{broker:.1f}\t{ratios[-1][1]:.2f}"
+        print(f"{query}\t{figures}\t{wrong or 'all equal'}", flush=True)
 
-        ours, theirs = (min(runs) / args.events * 1e6 for runs in (node_seconds, flink_seconds))
-        ratios.append(ours / theirs)
-        print(f"{query}\t{ours:.1f}\t{theirs:.1f}\t{ratios[-1]:.2f}\t{node_verdict}\t{flink_verdict}", flush=True)
-
-    print(f"node / Flink: {statistics.geometric_mean(ratios):.2f} (geometric mean)")
-    return verdicts == {"equal"}
+    for peer, column in zip(("Flink on files", "(Kafka and Flink)"), zip(*ratios)):
+        print(f"node / {peer}: {statistics.geometric_mean(column):.2f} (geometric mean)")
+    return all_equal
 
 
 def main() -> int:
@@ -205,7 +278,11 @@ def main() -> int:
     if args.events < WARM_UP_EVENTS or args.repeat < 1 or not set(args.queries) <= set(known):
         parser.error(f"it takes at least {WARM_UP_EVENTS} events and one run, and these queries: {' '.join(known)}")
 
-    with tempfile.TemporaryDirectory() as temp, running_flink(Path(temp)) as flink:
+    with (
+        tempfile.TemporaryDirectory() as temp,
+        running_broker(Path(temp) / "kafka") as broker,
+        running_flink(Path(temp), broker) as flink,
+    ):
         return 0 if compare(flink, Path(temp), args) else 1
 
 
