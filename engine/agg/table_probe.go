@@ -17,28 +17,32 @@ const hashSeed = 0x2545F4914F6CDD1D
 // probe finds the groups of the rows in t.scratch, in the composite layout, and writes them to out. An unknown key is
 // inserted if add is set, and gives -1 otherwise. nulls says that some row has a NULL.
 func (t *GroupTable) probe(nulls bool, out []int32, add bool) {
-	switch k := len(t.types); {
-	case k == 1 && !nulls:
-		t.probeOne(t.scratch[0], out, add)
-	case k == 2 && !nulls && len(t.nulls) == 0:
-		t.probeTwo(t.scratch[0], t.scratch[1], out, add)
+	switch len(t.types) {
+	case 1:
+		t.probeOne(t.scratch[0], nulls, out, add)
+	case 2:
+		t.probeTwo(t.scratch[0], t.scratch[1], nulls, out, add)
 	default:
 		for i := range out {
 			if i > 0 && t.sameRow(i, i-1) {
 				out[i] = out[i-1]
-				continue
+			} else {
+				out[i] = t.probeRow(i, add)
 			}
-
-			h := uint64(hashSeed)
-			for c := range k {
-				h = mix(h, t.scratch[c][i])
-			}
-			if t.masks[i] != 0 {
-				h = mix(h, t.masks[i])
-			}
-			out[i] = t.findOldOrInsert(t.find(t.slots, h, i), h, i, add)
 		}
 	}
+}
+
+// probeRow is probe for one row with any key.
+func (t *GroupTable) probeRow(row int, add bool) int32 {
+	h := uint64(hashSeed)
+	for c := range t.types {
+		h = mix(h, t.scratch[c][row])
+	}
+	if t.masks[row] != 0 {
+		h = mix(h, t.masks[row])
+	}
+	return t.findOldOrInsert(t.find(t.slots, h, row), h, row, add)
 }
 
 // findOldOrInsert completes a lookup whose result in t.slots was id. If id is -1, it searches the old slots of a growing
@@ -53,11 +57,15 @@ func (t *GroupTable) findOldOrInsert(id int32, h uint64, row int, add bool) int3
 	return id
 }
 
-// probeOne is the fast path for a key of one word without NULLs. It probes only once for a run of equal keys.
-func (t *GroupTable) probeOne(words []uint64, out []int32, add bool) {
+// probeOne is the fast path for a key of one word. It probes only once for a run of equal keys.
+func (t *GroupTable) probeOne(words []uint64, nulls bool, out []int32, add bool) {
 	last := uint64(0)
 	lastID := int32(-1)
 	for i, w := range words {
+		if nulls && t.masks[i] != 0 {
+			out[i] = t.probeRow(i, add)
+			continue
+		}
 		if lastID >= 0 && w == last {
 			out[i] = lastID
 			continue
@@ -87,10 +95,15 @@ func (t *GroupTable) findOne(w uint64) int32 {
 	return -1
 }
 
-// probeTwo is the fast path for a key of two words, when neither the rows nor the table have a NULL.
-func (t *GroupTable) probeTwo(first, second []uint64, out []int32, add bool) {
+// probeTwo is the fast path for a key of two words.
+func (t *GroupTable) probeTwo(first, second []uint64, nulls bool, out []int32, add bool) {
 	second = second[:len(first)]
 	for i, a := range first {
+		if nulls && t.masks[i] != 0 {
+			out[i] = t.probeRow(i, add)
+			continue
+		}
+
 		b := second[i]
 		h := mix(mix(hashSeed, a), b)
 
@@ -104,7 +117,7 @@ func (t *GroupTable) probeTwo(first, second []uint64, out []int32, add bool) {
 				if v == 0 {
 					break
 				}
-				if at := 2 * int(v-1); words[at] == a && words[at+1] == b {
+				if at := 2 * int(v-1); words[at] == a && words[at+1] == b && (len(t.nulls) == 0 || t.mask(int(v-1)) == 0) {
 					id = int32(v - 1)
 					break
 				}
