@@ -18,6 +18,8 @@ type partition struct {
 	// Both are nil unless a call needsPeers.
 	peerStart, peerEnd []int
 
+	lastStart, lastEnd int // the bounds of the RANGE frame that was found last
+
 	mergesFrames bool // see Options.MergeFrames
 	guard        *guard
 }

@@ -186,7 +186,7 @@ func (p *partition) rangeStart(f *plan.Frame, i int) int {
 		return p.peerStart[i]
 	}
 	bound := p.offsetKey(i, f.Start)
-	return sort.Search(len(p.rows), func(at int) bool { return p.compareToBound(at, &bound) >= 0 })
+	return p.searchFrom(&p.lastStart, func(at int) bool { return p.compareToBound(at, &bound) >= 0 })
 }
 
 // rangeEnd returns the position after the last one in the RANGE frame of position i.
@@ -195,7 +195,18 @@ func (p *partition) rangeEnd(f *plan.Frame, i int) int {
 		return p.peerEnd[i]
 	}
 	bound := p.offsetKey(i, f.End)
-	return sort.Search(len(p.rows), func(at int) bool { return p.compareToBound(at, &bound) > 0 })
+	return p.searchFrom(&p.lastEnd, func(at int) bool { return p.compareToBound(at, &bound) > 0 })
+}
+
+// searchFrom is sort.Search over the positions. It begins at the previous result, *last, because frames move forwards.
+func (p *partition) searchFrom(last *int, reached func(at int) bool) int {
+	if *last > 0 && reached(*last-1) {
+		*last = sort.Search(*last, reached)
+	}
+	for *last < len(p.rows) && !reached(*last) {
+		*last++
+	}
+	return *last
 }
 
 // isCurrent reports whether a frame offset is zero, which stands for CURRENT ROW.
