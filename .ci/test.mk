@@ -96,6 +96,7 @@ scripts: ## lint the shell scripts, the web UI's JavaScript and the Python
 	@$(REPORT) deploy/dev/web/lint.sh core/web/page/static/*.js deploy/dev/oidc/*.mjs
 	@$(REPORT) deploy/dev/spark/lint.sh deploy/regions/*.py
 	@$(REPORT) deploy/dev/spark/lint.sh deploy/bench/nexmark/*.py
+	@$(REPORT) deploy/dev/spark/lint.sh deploy/bench/breadth/*.py
 
 nexmark: build ## the Nexmark queries on a small input, against DuckDB
 	@$(REPORT) deploy/bench/nexmark/run.sh --events 30000

@@ -6,6 +6,7 @@
 #   deploy/bench/run.sh quick      the same with small inputs and single runs, about 8 minutes
 #   deploy/bench/run.sh engine | frames | replay | nexmark | history | results | cluster | load | uplink | edge     one part
 #   deploy/bench/run.sh flink      a node beside Apache Flink, which runs only on request
+#   deploy/bench/run.sh breadth    every interface at two sizes, also only on request
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 GO=${GO:-go}
@@ -26,7 +27,8 @@ per_reading() {
     if ($0 !~ /ns\/reading/) printf "%-28s %10.1f ns/op\n", name, op }'
 }
 
-case $what in all|engine|frames|replay|nexmark|history|results|cluster|load|uplink|edge|flink) ;; *) sed -n '2,8p' "$0" >&2; exit 2;; esac
+[ "$what" != breadth ] || exec deploy/bench/breadth/run.sh "${@:2}"
+case $what in all|engine|frames|replay|nexmark|history|results|cluster|load|uplink|edge|flink) ;; *) sed -n '2,9p' "$0" >&2; exit 2;; esac
 
 printf 'cores %s, load before %s, %s\n' "$(nproc)" "$(cut -d' ' -f1-3 /proc/loadavg)" "$($GO version | cut -d' ' -f3-)"
 

@@ -18,6 +18,7 @@ require() {
   local part
   for part; do
     case $part in
+      breadth) require influxdb mqtt; want_postgres; want psql postgresql-client; python_packages spark/python.sh ;;
       browser) require mqtt; want chromium chromium; jars axe.sh; npm_packages oidc/provider.sh ;;
       cassandra) require mqtt; jars jars.sh cassandra; python_packages cassandra/cqlsh.sh --version ;;
       chaos) require cassandra; want ip iproute2; want nft nftables ;;
