@@ -38,13 +38,19 @@ class Lab:
         root.chmod(0o755)
         self.rows = self.size(10) * DEVICES
         self.reference = Reference(root / "reference.db", self.rows, seed)
-        self.startup = fastest(lambda: execute([programs / "signalbox", "--version"], root)[0])
+        self.startup = fastest(self.start_cli)
+
+    def start_cli(self) -> float:
+        return execute([self.programs / "signalbox", "--version"], self.root)[0]
 
     def size(self, small: int) -> int:
         return max(1, round(small * self.scale)) * self.factor
 
     @contextmanager
     def case(self) -> Iterator[None]:
+        # If a slow start were subtracted, short commands would seem free at one size, and so to grow.
+        self.startup = min(self.startup, self.start_cli())
+
         self.folder.mkdir()
         self.folder.chmod(0o755)
         self.cleanup.callback(shutil.rmtree, self.folder)
