@@ -53,6 +53,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
+	"signalbox/internal/feature"
 	"signalbox/internal/logging"
 	"signalbox/internal/panics"
 	"signalbox/internal/routine"
@@ -642,6 +643,7 @@ func (n *Node) attach(p *parts, was string) {
 	p.leftovers = n.leftoverWatchers(p)
 	for _, s := range n.sinks.All {
 		s.SetReplicated(func() bool { return len(p.store.Members()) > 1 })
+		s.SetFeatures(func() feature.Set { return feature.At(p.machine.Level()) })
 		s.SetRows(p.machine.Results)
 		if store := n.sinks.Store.Queries; store != nil {
 			s.SetHistory(store.Historian)

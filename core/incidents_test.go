@@ -417,7 +417,6 @@ var causedElsewhere = map[condition.Code][2]string{
 	condition.TableNotLoaded:     {"core/sources_test.go", "TestBadPollsChangeNothing"},
 	condition.SourceAdvice:       {"core/sourceedits_test.go", "TestAdviceAboutASourceEndsWithItsRemedy"},
 	condition.TableOutdated:      {"simulator/backfilltest/autoupgrade_test.go", "TestAnUpgradeThatLosesStateNeedsAPerson"},
-	condition.TableUncompressed:  {"core/monitor/conditions/tables_test.go", "TestTableNoticesEndWithTheOption"},
 	condition.TableUnexpiring:    {"core/monitor/conditions/tables_test.go", "TestTableNoticesEndWithTheOption"},
 	condition.TimeZone:           {"cmd/corecmd/timezone_test.go", "TestAnUnknownTimeZoneIsReportedUntilItIsCorrected"},
 }

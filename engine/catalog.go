@@ -76,6 +76,7 @@ type catalog struct {
 	classes map[*relation]ddl.Class
 
 	compressible map[*relation]bool
+	movedRows    map[*relation]bool
 	origins      map[*relation]ddl.Origins
 	longPeriods  map[*relation]bool
 	owned        map[*relation]ddl.OwnedRows
@@ -85,7 +86,8 @@ type catalog struct {
 
 func newCatalog(d *ddl.Catalog) *catalog {
 	return &catalog{Catalog: d, byName: map[string]*relation{}, classes: map[*relation]ddl.Class{},
-		compressible: map[*relation]bool{}, owned: map[*relation]ddl.OwnedRows{},
+		compressible: map[*relation]bool{}, movedRows: map[*relation]bool{},
+		owned:       map[*relation]ddl.OwnedRows{},
 		longPeriods: map[*relation]bool{}, dating: map[*relation]ddl.Dating{}, origins: map[*relation]ddl.Origins{},
 		scopes: sync.OnceValue(d.Scopes)}
 }
@@ -99,6 +101,7 @@ func (c *catalog) add(r *relation) {
 
 	c.classes[r] = c.Classify(r.Relation)
 	c.compressible[r] = c.Compressible(r.Relation)
+	c.movedRows[r] = c.MayHaveMovedRows(r.Relation)
 	c.longPeriods[r] = c.HasLongPeriods(r.Relation)
 	owned := c.OwnedRows(r.Relation)
 	if r.Destinations.CassandraTable != "" {
@@ -210,7 +213,7 @@ func (c *catalog) describe(r *relation, level int) TableInfo {
 	if at := t.Class.Time; at.Column != "" && feature.At(level).Has(feature.StoredResults) {
 		t.EventTime = at
 		t.AwaitsRetention = !r.Expires && r.Options.Retention == 0
-		t.Compressible = c.compressible[r]
+		t.FixedTime = c.compressible[r] && !(c.movedRows[r] && feature.At(level).Has(feature.ColumnarResults))
 	}
 	if feature.At(level).Has(feature.LastingPeriods) {
 		t.Lasts = c.longPeriods[r] && r.Options.Retention == 0

@@ -364,7 +364,7 @@ type TableInfo struct {
 	Edits           ddl.Edits
 	EventTime       ddl.EventTime
 	AwaitsRetention bool // rows that an earlier release never expired stay until a retention is declared
-	Compressible    bool // it may have compress_after
+	FixedTime       bool // all revisions of a row have the same TIMESTAMP in EventTime
 
 	// Lasts says that the rows never expire, because they stand for a day or longer and no retention is declared. It
 	// needs feature.LastingPeriods.

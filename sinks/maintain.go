@@ -1,19 +1,22 @@
 package sinks
 
-import "context"
+import (
+	"context"
 
-// Maintainer is a sink with background work, such as compression.
+	"signalbox/internal/feature"
+)
+
+// Maintainer is a sink with background work, such as merging.
 type Maintainer interface {
 	// Maintain does a bounded amount of that work, and reports whether more is due. It is called between writes, and
 	// also while the sink is idle. The sink reports failures as conditions, because they must not hold back new rows.
 	Maintain(ctx context.Context) (more bool)
 }
 
-// Compressor is a sink that follows Table.CompressAfter.
-type Compressor interface {
-	// IsLarge reports whether a table has so many uncompressed rows that compression is advisable. It does not wait for
-	// a write.
-	IsLarge(table string) bool
+// Versioned is a sink with a format that it may write only from a feature level on, because a rollback could not read it.
+type Versioned interface {
+	// SetFeatures gives the sink a function that returns the features of the cluster. Any goroutine may call that.
+	SetFeatures(func() feature.Set)
 }
 
 // Loader is a sink that postpones the slow part of opening until the node answers health probes.

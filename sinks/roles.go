@@ -32,7 +32,7 @@ type Store interface {
 	// Maintaining and copying the file.
 	Loader
 	Maintainer
-	Compressor
+	Versioned
 	Renewer
 	Replica
 	Snapshotter

@@ -51,8 +51,8 @@ type Table struct {
 	Edits           ddl.Edits
 	EventTime       ddl.EventTime
 	AwaitsRetention bool
-	Compressible    bool
-	CompressAfter   time.Duration // as declared; rows stay uncompressed unless it is positive
+	FixedTime       bool
+	CompressAfter   time.Duration // how long results.db keeps a plain copy of a row; negative for ever
 
 	// From feature level 7 on.
 	Destinations ddl.Destinations
@@ -92,7 +92,7 @@ func Tables(relations []engine.TableInfo) (out []Table) {
 				Edits:           r.Edits,
 				EventTime:       r.EventTime,
 				AwaitsRetention: r.AwaitsRetention,
-				Compressible:    r.Compressible,
+				FixedTime:       r.FixedTime,
 				CompressAfter:   r.Options.CompressAfter,
 				Destinations:    r.Destinations,
 				RowKey:          r.RowKey,

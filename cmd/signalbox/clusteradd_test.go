@@ -81,7 +81,7 @@ func startMember(t *testing.T, name, listen string, peers ...string) (dir string
 	cfg.DataDir, cfg.Peers = t.TempDir(), peers
 	cfg.SnapshotEntries, cfg.TrailingEntries = 8, 4
 	cfg.SnapshotEvery, cfg.TickEvery = 100*time.Millisecond, 50*time.Millisecond
-	db, err := sqlite.Open(config.Fill(sqlite.Options{Path: filepath.Join(cfg.DataDir, "results.db")}))
+	db, err := sqlite.Open(config.Fill(sqlite.Options{Path: filepath.Join(cfg.DataDir, "results.db"), PlainCopy: true}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"signalbox/sinks"
 )
 
-// These bound how many stored rows are read at a time. A compressed partition is read whole.
+// These bound how many stored rows are read at a time. A partition of the store is read whole.
 const (
 	pageRows    = 8192
 	maxPageRows = 1 << 16
@@ -139,8 +139,8 @@ func (p *page) readRows(ctx context.Context, store sinks.RowStore, pager sinks.R
 
 const year10000 = 253_402_300_800_000_000 // µs
 
-// isPast reports whether a scan that has reached time can find no further row with a time up to end. SQLite orders
-// times as text, so those after the year 9999 come first.
+// isPast reports whether a scan that has reached time can find no further row with a time up to end. Plain rows of
+// SQLite are ordered by their text, so times after the year 9999 may come first.
 func isPast(time, end int64) bool {
 	return time > end && time < year10000
 }

@@ -2,7 +2,6 @@ package deliver_test
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"maps"
@@ -143,7 +142,7 @@ func newSiteWith(t *testing.T, age, retention time.Duration, database func(*site
 	fields := []column.Field{{Name: "time", Type: column.Of(column.Timestamp)}, schema.Fields[0]}
 	s.tables = []sinks.Table{
 		{Name: "windows", Schema: &column.Schema{Fields: fields}, Key: []string{"time"}, Time: "time",
-			EventTime: ddl.EventTime{Column: "time"}, Compressible: true, CompressAfter: time.Hour},
+			EventTime: ddl.EventTime{Column: "time"}, FixedTime: true},
 		{Name: "untimed", Schema: &column.Schema{Fields: fields, Time: -1}},
 	}
 	results, err := sqlite.Open(sqlite.Options{Path: s.path, Retention: retention})
@@ -287,15 +286,6 @@ func fillGap(t *testing.T, s *site) {
 	s.emit(rows, 10, true)
 	s.emit(rows+10, 10, false)
 	s.outage(rows)
-	file, err := sql.Open("sqlite", "file:"+s.path+"?mode=ro&_pragma=busy_timeout(5000)")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	s.await("compression", func() bool {
-		var plain int
-		return file.QueryRow("SELECT count(*) FROM windows").Scan(&plain) == nil && plain < rows-10_000
-	})
 	if gaps := s.delivery.Gaps(); len(gaps) != 1 || len(gaps[0].Resending) != 2 || s.delivery.Status()[1].Gap == "" {
 		t.Fatalf("the gaps are %+v", gaps)
 	}

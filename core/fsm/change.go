@@ -257,13 +257,13 @@ func (m *Machine) activate(c *Change) error {
 	}
 	s.markEdited(p)
 	s.markRefilled(p, refilled)
-	s.decompressDropped()
+	s.endCopiesOfDropped()
 	s.outbox.RegisterReceivers(lists.Map(s.engine.Documents(ddl.KindReceiver), func(d ddl.Document) string { return d.Name }))
 	return nil
 }
 
-// decompressDropped ends the compression of dropped tables, whose rows only other programs can read from now on.
-func (s *state) decompressDropped() {
+// endCopiesOfDropped clears a duration in compress_after for dropped tables, which get no new rows.
+func (s *state) endCopiesOfDropped() {
 	if !s.features().Has(feature.DroppedTables) {
 		return
 	}

@@ -585,7 +585,7 @@ func (m *Machine) raise(level int) {
 	if !hadLastingPeriods {
 		s.resendLastingRows()
 	}
-	s.decompressDropped()
+	s.endCopiesOfDropped()
 	m.level.Store(int64(level))
 
 	if len(s.engine.Tables()) == 0 {

@@ -169,7 +169,7 @@ func readCompressAfter(o sql.Option) (time.Duration, error) {
 	return age, nil
 }
 
-// planStorage checks compress_after, sets r.Expires and r.Edits, and notes a change of compression in the step. old is
+// planStorage checks compress_after, sets r.Expires and r.Edits, and notes a change of the plain copy in the step. old is
 // nil for a new table.
 func (p *planner) planStorage(old, r *Relation, st sql.Statement, s *Step) error {
 	if !p.features().Has(feature.StoredResults) {
@@ -188,10 +188,14 @@ func (p *planner) planStorage(old, r *Relation, st sql.Statement, s *Step) error
 	}
 
 	p.editColumns(old, r)
-	if before := old.Options.CompressAfter; after > 0 && after != before {
-		s.Because("results.db compresses rows after " + RetentionText(after) + ", and then only Signalbox can read them")
-	} else if after <= 0 && before > 0 {
-		s.Because("results.db restores plain rows, which take several times the space")
+	switch {
+	case after == old.Options.CompressAfter:
+	case after > 0:
+		s.Because("programs that open results.db see only its rows of the last " + RetentionText(after))
+	case after < 0:
+		s.Because("results.db keeps a plain copy of its rows, which takes several times their space")
+	default:
+		s.Because("programs that open results.db no longer see it, unless sqlite.plain_copy is set")
 	}
 	return nil
 }

@@ -132,6 +132,20 @@ func (r *Relation) StoresOutdatedIDs() bool {
 	return r.properties != nil && r.properties.Table.IDs.Inherited
 }
 
+// MayHaveMovedRows reports whether an edit may have changed the time of a table's rows and kept their IDs. The salt then
+// still is that of the former time expression; see saltIDs.
+func (c *Catalog) MayHaveMovedRows(r *Relation) bool {
+	if r.Kind != KindStreaming || r.Changelog == plan.AppendOnly || len(r.Key) > 0 {
+		return false
+	}
+
+	time, computed := c.timeExpression(r)
+	if r.IDSalt == "" {
+		return computed
+	}
+	return r.IDSalt != time && r.IDSalt != time+"'"
+}
+
 // timeExpression returns the expression that gives the rows of a table their time, and whether it is more than a column
 // or an edge of a window. It returns "" for a time that changes with the revisions of a row, because no database stores
 // a row under it.

@@ -443,7 +443,7 @@ type Options struct {
 
 	// Retention is how long rows are stored. Streams have this option too. With 0, the settings decide.
 	Retention time.Duration
-	// CompressAfter is the age at which stored rows are compressed. It is 0 if not declared, and negative for never.
+	// CompressAfter is how long results.db keeps a plain copy of a row. It is 0 if not declared, and negative for ever.
 	CompressAfter time.Duration
 }
 

@@ -83,7 +83,6 @@ const (
 	SourceUnusable     Code = "source_unusable"
 	TableNotLoaded     Code = "table_not_loaded"
 	TableOutdated      Code = "table_outdated"
-	TableUncompressed  Code = "table_uncompressed"
 	TableUnexpiring    Code = "table_unexpiring"
 	TemplateFailing    Code = "template_failing"
 	TimeZone           Code = "time_zone"
@@ -339,9 +338,6 @@ var infoByCode = map[Code]Info{
 		Meaning: "A table lacks corrections of its plan or its row IDs.",
 		Remedy: "Wait for the leader to upgrade it. If the message says that this would lose something, " +
 			"`signalbox apply --upgrade` shows the loss and asks for your consent."},
-	TableUncompressed: {Class: Advice,
-		Meaning: "A table is large and uncompressed in `results.db`.",
-		Remedy:  "Declare `compress_after`."},
 	TableUnexpiring: {Class: Advice,
 		Meaning: "The default retention does not apply to a table, so its rows never expire.",
 		Remedy:  "Declare its `retention`."},

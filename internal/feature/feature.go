@@ -172,7 +172,7 @@ const (
 	Repairs
 	// MovedRows gives rows new ids when an edit changes their time expression.
 	MovedRows
-	// DroppedTables has results.db decompress the rows of a dropped table.
+	// DroppedTables clears compress_after in the definition of a dropped table.
 	DroppedTables
 
 	// Level 6, release 0.6.0.
@@ -416,4 +416,6 @@ const (
 	FunctionsAnywhere
 	// MergedFrames computes long moving frames of OVER from partial aggregates, which round differently and cost less.
 	MergedFrames
+	// ColumnarResults stores all tables of results.db in columns, and keeps plain rows only as a copy on request.
+	ColumnarResults
 )

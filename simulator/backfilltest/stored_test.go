@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"signalbox/core/fsm"
+	"signalbox/internal/feature"
 	"signalbox/sinks/sqlite"
 )
 
@@ -29,15 +30,27 @@ func (s *site) execute(statements string) {
 	s.must(file.Close())
 }
 
-// tamper changes results.db while it is closed.
-func (s *site) tamper(statements string) {
-	s.must(s.deliver(s.t.Context(), 0))
+// reopen closes results.db, and opens it with other options.
+func (s *site) reopen(o sqlite.Options) {
 	s.must(s.db.Close())
-	s.execute(statements)
+	o.Path = s.path
 	var err error
-	s.db, err = sqlite.Open(sqlite.Options{Path: s.path})
+	s.db, err = sqlite.Open(o)
 	s.must(err)
 	s.Catalog = s.newCatalog("n0", s.submitter(-1))
+}
+
+// withPlainRows makes results.db store its rows as below feature level 10, so that SQL can delete some of them.
+func (f *fleet) withPlainRows() *fleet {
+	f.db.SetFeatures(func() feature.Set { return feature.At(9) })
+	return f
+}
+
+// tamper changes results.db between two runs of the node.
+func (s *site) tamper(statements string) {
+	s.must(s.deliver(s.t.Context(), 0))
+	s.execute(statements)
+	s.reopen(sqlite.Options{})
 }
 
 func TestIncompleteStoredRowsRepairNothing(t *testing.T) {
@@ -60,7 +73,7 @@ INSERT INTO _signalbox_losses VALUES ('x', 0, %d, 1, 0)`, siteTime(44), siteStar
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, ref := newFleet(t, c.sql).drive(120), newFleet(t, wholeCopy+overCopy).drive(120)
+			s, ref := newFleet(t, c.sql).withPlainRows().drive(120), newFleet(t, wholeCopy+overCopy).drive(120)
 			s.must(s.deliver(t.Context(), 0))
 			c.then(s)
 			for _, x := range []*fleet{s, ref} {
@@ -74,7 +87,7 @@ INSERT INTO _signalbox_losses VALUES ('x', 0, %d, 1, 0)`, siteTime(44), siteStar
 }
 
 func TestStoredRowsThatGoMissingDuringARepair(t *testing.T) {
-	s, ref := newFleet(t, wholeCopy+overCopy), newFleet(t, wholeCopy+overCopy)
+	s, ref := newFleet(t, wholeCopy+overCopy).withPlainRows(), newFleet(t, wholeCopy+overCopy)
 	outage(s, ref, 80)
 	s.must(s.deliver(t.Context(), 0))
 	s.Catalog = s.newCatalog("n0", submitFunc(func(it fsm.Item) (fsm.Result, error) {

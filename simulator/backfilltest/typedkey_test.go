@@ -8,6 +8,7 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/engine/ddl"
+	"signalbox/sinks/sqlite"
 )
 
 func TestForgetFindsAKeyFromBeforeATypeChange(t *testing.T) {
@@ -32,6 +33,9 @@ func TestForgetFindsAKeyFromBeforeATypeChange(t *testing.T) {
 		s.run(20).edit(declared(c.is, "string(time)"), "") // another time type sets the table aside
 		done, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"passengers": c.key}))
 		s.must(err)
+		s.reopen(sqlite.Options{PlainCopy: true})
+		for s.db.Maintain(t.Context()) {
+		}
 		db, err := sql.Open("sqlite", s.path)
 		s.must(err)
 		var alerts, rows int

@@ -64,5 +64,5 @@ func (s *sim) awaitFinalExcept(missing string) {
 			want.rows = append(want.rows, b.name+" 1")
 		}
 	}
-	s.await("final rows", func() error { return compareResults(s.nodes[0].resultsPath(), []expectation{want}) })
+	s.await("final rows", func() error { return s.compareResults(s.nodes[0].resultsPath(), []expectation{want}) })
 }

@@ -275,7 +275,7 @@ func (s *sim) passRetention() {
 	s.readings()
 	for _, n := range s.nodes {
 		s.awaitAnswer(n, s.model.expectStream())
-		s.await("the retention of recent on "+n.name, func() error { return compareResults(n.resultsPath(), s.model.expectRecent()) })
+		s.await("the retention of recent on "+n.name, func() error { return s.compareResults(n.resultsPath(), s.model.expectRecent()) })
 	}
 }
 

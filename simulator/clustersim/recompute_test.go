@@ -84,7 +84,7 @@ func (s *sim) changePrices() {
 	s.command("forget", func(ctx context.Context) error { return via.forget(ctx, device) })
 	for _, n := range s.nodes {
 		s.awaitAnswer(n, want)
-		s.await("the bill on "+n.name, func() error { return compareResults(n.resultsPath(), []expectation{want}) })
+		s.await("the bill on "+n.name, func() error { return s.compareResults(n.resultsPath(), []expectation{want}) })
 	}
 	apply(catalog.Text("drop.sql", "DROP STREAMING TABLE IF EXISTS "+bill))
 }

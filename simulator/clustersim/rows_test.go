@@ -97,7 +97,7 @@ func (s *sim) applyScript(sql string) {
 func (s *sim) awaitEverywhere(want expectation) {
 	for _, n := range s.nodes {
 		s.awaitAnswer(n, want)
-		s.await("results.db of "+n.name, func() error { return compareResults(n.resultsPath(), []expectation{want}) })
+		s.await("results.db of "+n.name, func() error { return s.compareResults(n.resultsPath(), []expectation{want}) })
 	}
 }
 

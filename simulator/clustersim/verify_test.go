@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/engine"
+	"signalbox/sinks/sqlite"
 )
 
 // verify waits for a quiet point and compares every node with the model. Tables may lag, because windows close and
@@ -166,8 +168,32 @@ func (x expectation) compare(rows []string) error {
 	return fmt.Errorf("%s should have %d rows\nmissing:    %q\nunexpected: %q", x.query, len(x.rows), missing, rows)
 }
 
-// compareResults reads a results.db while its node writes, as other programs do.
-func compareResults(path string, all []expectation) error {
+// compareResults compares the columns of a results.db, while its node writes. It reads them from a copy of the file, in
+// which it has plain tables filled.
+func (s *sim) compareResults(path string, all []expectation) error {
+	copied := filepath.Join(s.t.TempDir(), "results.db")
+	defer os.Remove(copied)
+	db, err := sql.Open("sqlite", "file:"+path+"?mode=ro&_pragma=busy_timeout(5000)")
+	if err != nil {
+		return err
+	}
+	_, err = db.Exec("VACUUM INTO ?", copied)
+	if err := errors.Join(err, db.Close()); err != nil {
+		return err
+	}
+
+	results, err := sqlite.Open(sqlite.Options{Path: copied, Retention: -1, PlainCopy: true})
+	if err != nil {
+		return err
+	}
+	err = results.Prepare(s.t.Context(), nil)
+	for err == nil && results.Maintain(s.t.Context()) {
+	}
+	return errors.Join(err, results.Close(), comparePlain(copied, all))
+}
+
+// comparePlain reads the plain tables of a results.db, as other programs do.
+func comparePlain(path string, all []expectation) error {
 	db, err := sql.Open("sqlite", "file:"+path+"?mode=ro&_pragma=busy_timeout(5000)")
 	if err != nil {
 		return err

@@ -84,7 +84,7 @@ func TestSinksConvergeAfterOutages(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	lite, err := sqlite.Open(sqlite.Options{Path: filepath.Join(dir, "results.db"), Retention: -1})
+	lite, err := sqlite.Open(sqlite.Options{Path: filepath.Join(dir, "results.db"), Retention: -1, PlainCopy: true})
 	if err != nil {
 		t.Fatal(err)
 	}

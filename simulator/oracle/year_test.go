@@ -94,7 +94,7 @@ func (y *year) snapshot() []byte {
 }
 
 func (y *year) open(path string) {
-	s, err := sqlite.Open(sqlite.Options{Path: path, Retention: yearRetention, PruneEvery: time.Hour, Now: y.clock})
+	s, err := sqlite.Open(sqlite.Options{Path: path, Retention: yearRetention, PruneEvery: time.Hour, Now: y.clock, PlainCopy: true})
 	y.must(err)
 	y.sink, y.path = s, path
 }

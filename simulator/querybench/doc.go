@@ -1,2 +1,2 @@
-// Package querybench compares queries on history and on compressed results with DuckDB. It has only benchmarks.
+// Package querybench compares queries on history and on stored results with DuckDB. It has only benchmarks.
 package querybench

@@ -61,18 +61,14 @@ func BenchmarkHistory(b *testing.B) {
 	})
 }
 
-func BenchmarkResults(b *testing.B) { results(b, "OPTIONS (compress_after '1 hour')") }
-func BenchmarkPlain(b *testing.B)   { results(b, "") }
-
-func results(b *testing.B, tableOptions string) {
+func BenchmarkResults(b *testing.B) {
 	db, err := sqlite.Open(sqlite.Options{Path: filepath.Join(b.TempDir(), "results.db")})
 	must(b, err)
 	defer db.Close()
 	options := engine.DefaultOptions()
 	options.Past = db.History
 	e := engine.New(options)
-	must(b, e.Execute("CREATE STREAM raw "+columns+
-		"CREATE STREAMING TABLE bus "+tableOptions+" AS SELECT * FROM STREAM raw"))
+	must(b, e.Execute("CREATE STREAM raw "+columns+"CREATE STREAMING TABLE bus AS SELECT * FROM STREAM raw"))
 	table := sinks.Tables(e.Tables())[0]
 	compare(b, e, "raw", func(in *engine.Input) {
 		out, err := e.Apply(in)
@@ -83,7 +79,7 @@ func results(b *testing.B, tableOptions string) {
 			batch.IDs = append(batch.IDs, id)
 		}
 		must(b, db.Write(b.Context(), []sinks.Batch{batch}, in.Index))
-		for in.Index == uint64(*benchSeconds) && db.Maintain(b.Context()) {
+		for db.Maintain(b.Context()) {
 		}
 	})
 }

@@ -37,42 +37,38 @@ func BenchmarkResendToCassandra(b *testing.B) {
 	if *cassandraPort == 0 {
 		host = devservices.Cassandra(b).Host
 	}
-	for _, form := range []string{"compressed", "plain"} {
-		b.Run(form, func(b *testing.B) {
-			results, table := storedWindows(b, buses, windows, form == "compressed")
-			options := config.Fill(cassandra.Options{Hosts: []string{host}, Port: *cassandraPort, AutoSchema: true})
-			options.Keyspace, options.Replication = "bench_"+form, "{'class': 'SimpleStrategy', 'replication_factor': 1}"
-			db, err := cassandra.Open(options)
-			if err != nil {
-				b.Fatal(err)
-			}
-			ob, _ := outbox.New(outbox.Options{})
-			ob.TrackGaps(1)
-			ob.Register([]string{db.Name()})
-			ob.SetPolicy(outbox.Policy{MaxBytes: outbox.DefaultMaxBytes}, nil)
-			ob.Define([]sinks.Table{table})
-			ob.Append(windows, time.Now().UnixMicro(), nil, nil)
-			s := leader{ob}
-			d := deliver.New(deliver.Options{Sinks: []sinks.Sink{results, db}, Source: s, Leadership: s, Submit: s,
-				Rand: rand.New(rand.NewPCG(1, 2)), Cluster: func() (string, string) { return "c1", "" }})
-			done := make(chan struct{})
-			go func() { defer close(done); d.Run(b.Context()) }()
-			b.Cleanup(func() { <-done; db.Close() })
-			before := cpuTime()
-			for b.Loop() {
-				all := outbox.Span{Table: table.Name, From: math.MinInt64, To: math.MaxInt64}
-				for ob.Sync(db.Name(), []outbox.Span{all}, time.Now().UnixMicro()); len(ob.Gaps()) > 0; {
-					time.Sleep(20 * time.Millisecond)
-				}
-			}
-			rows := float64(b.N * buses * windows)
-			if sent := d.Status()[1].Rows; float64(sent) < rows {
-				b.Fatalf("%d of %.0f rows were resent", sent, rows)
-			}
-			b.ReportMetric(float64((cpuTime()-before).Microseconds())/rows, "CPU-µs/row")
-			b.ReportMetric(rows/b.Elapsed().Seconds(), "rows/s")
-		})
+	results, table := storedWindows(b, buses, windows)
+	options := config.Fill(cassandra.Options{Hosts: []string{host}, Port: *cassandraPort, AutoSchema: true})
+	options.Keyspace, options.Replication = "bench", "{'class': 'SimpleStrategy', 'replication_factor': 1}"
+	db, err := cassandra.Open(options)
+	if err != nil {
+		b.Fatal(err)
 	}
+	ob, _ := outbox.New(outbox.Options{})
+	ob.TrackGaps(1)
+	ob.Register([]string{db.Name()})
+	ob.SetPolicy(outbox.Policy{MaxBytes: outbox.DefaultMaxBytes}, nil)
+	ob.Define([]sinks.Table{table})
+	ob.Append(windows, time.Now().UnixMicro(), nil, nil)
+	s := leader{ob}
+	d := deliver.New(deliver.Options{Sinks: []sinks.Sink{results, db}, Source: s, Leadership: s, Submit: s,
+		Rand: rand.New(rand.NewPCG(1, 2)), Cluster: func() (string, string) { return "c1", "" }})
+	done := make(chan struct{})
+	go func() { defer close(done); d.Run(b.Context()) }()
+	b.Cleanup(func() { <-done; db.Close() })
+	before := cpuTime()
+	for b.Loop() {
+		all := outbox.Span{Table: table.Name, From: math.MinInt64, To: math.MaxInt64}
+		for ob.Sync(db.Name(), []outbox.Span{all}, time.Now().UnixMicro()); len(ob.Gaps()) > 0; {
+			time.Sleep(20 * time.Millisecond)
+		}
+	}
+	rows := float64(b.N * buses * windows)
+	if sent := d.Status()[1].Rows; float64(sent) < rows {
+		b.Fatalf("%d of %.0f rows were resent", sent, rows)
+	}
+	b.ReportMetric(float64((cpuTime()-before).Microseconds())/rows, "CPU-µs/row")
+	b.ReportMetric(rows/b.Elapsed().Seconds(), "rows/s")
 }
 
 // leader applies the progress of resending without a log.
@@ -99,7 +95,7 @@ func cpuTime() time.Duration {
 }
 
 // storedWindows returns a results.db in which each log entry has closed one window of all buses.
-func storedWindows(b *testing.B, buses, windows int, compressed bool) (*sqlite.Sink, sinks.Table) {
+func storedWindows(b *testing.B, buses, windows int) (*sqlite.Sink, sinks.Table) {
 	fields := []column.Field{{Name: "start", Type: column.Of(column.Timestamp)},
 		{Name: "bus_id", Type: column.Of(column.String)}, {Name: "passengers", Type: column.Of(column.BigInt)}}
 	for _, name := range []string{"speed", "lat", "lon"} {
@@ -107,7 +103,7 @@ func storedWindows(b *testing.B, buses, windows int, compressed bool) (*sqlite.S
 	}
 	table := sinks.Table{Name: "bus_history", Schema: &column.Schema{Fields: fields}, Key: []string{"start", "bus_id"},
 		Entity: []string{"bus_id"}, Time: "start", EventTime: ddl.EventTime{Column: "start"},
-		Compressible: compressed, CompressAfter: time.Hour}
+		FixedTime: true}
 	results, err := sqlite.Open(sqlite.Options{Path: filepath.Join(b.TempDir(), "results.db"), Retention: -1})
 	if err != nil {
 		b.Fatal(err)

@@ -62,7 +62,7 @@ func (n *node) reading(at int64, dev string, kwh float64) {
 		b := sinks.Batch{Table: def, Rows: c.Rows, Revisions: c.Revisions, Deleted: c.Deleted}
 		for i, id := range c.IDs {
 			b.IDs = append(b.IDs, id)
-			if def.Compressible && c.Rows.Cols[def.Schema.Ordinal(def.EventTime.Column)].IsNull(i) {
+			if def.FixedTime && c.Rows.Cols[def.Schema.Ordinal(def.EventTime.Column)].IsNull(i) {
 				n.t.Errorf("a change of %s lacks its time, so all partitions would be searched", c.Table)
 			}
 		}
@@ -81,9 +81,16 @@ func (n *node) query(query string) (lines []string) {
 	return lines
 }
 
+// storedOf returns how many rows of a device the store has in the node's first table.
+func (n *node) storedOf(device string) int {
+	p := askAll(sinks.Tables(n.eng.Tables())[0])
+	p.Equal = map[string][]string{"dev": {device}}
+	return n.count(p)
+}
+
 const watermarked = " FROM STREAM m WATERMARK time DELAY OF INTERVAL 0 SECONDS "
 
-func TestCompressionNeverChangesAnAnswer(t *testing.T) {
+func TestTheFormOfTheRowsNeverChangesAnAnswer(t *testing.T) {
 	tables := []string{
 		"SELECT window.start AS time, dev, avg(kwh) AS v" + watermarked + "GROUP BY window(time, '20 seconds'), dev",
 		"SELECT time, dev, kwh AS v FROM STREAM m",
@@ -113,9 +120,10 @@ func TestCompressionNeverChangesAnAnswer(t *testing.T) {
 	}
 	var script string
 	for i, query := range tables {
-		script += fmt.Sprintf("CREATE STREAMING TABLE t%d OPTIONS (compress_after 'never') AS %s;", i, query)
+		script += fmt.Sprintf("CREATE STREAMING TABLE t%d AS %s;", i, query)
 	}
-	plain, packed := newNode(t, 0, script), newNode(t, 0, strings.ReplaceAll(script, "never", "30 seconds"))
+	plain, packed := newNode(t, 0, script), newNode(t, 0, script)
+	plain.level = plainLevel
 	rng := rand.New(rand.NewPCG(1, 1))
 	for step := range int64(400) {
 		at, dev, kwh := epoch+step/2*4*second, fmt.Sprint("d", rng.IntN(6)), rng.Float64()
@@ -137,7 +145,7 @@ func TestCompressionNeverChangesAnAnswer(t *testing.T) {
 		}
 	}
 	if n := packed.one("SELECT count(DISTINCT name) FROM _signalbox_partitions"); n != fmt.Sprint(len(tables)) {
-		t.Errorf("%s tables were compressed", n)
+		t.Errorf("%s tables have partitions", n)
 	}
 }
 
@@ -226,8 +234,8 @@ func TestEveryEventTimeObeysRetention(t *testing.T) {
 				for range days {
 					n.reading(n.now+day, "live", 1)
 				}
-				if rows := n.one("SELECT count(*) FROM t WHERE dev = 'old'"); (rows == "0") != gone {
-					t.Errorf("level %d, %s: %s has %s old rows", level, when, query, rows)
+				if rows := n.storedOf("old"); (rows == 0) != gone {
+					t.Errorf("level %d, %s: %s has %d old rows", level, when, query, rows)
 				}
 			}
 			n.reading(epoch, "old", 1)
@@ -261,8 +269,41 @@ func TestAnUpgradeEndsTheExpiryOfDailyTotals(t *testing.T) {
 			n.restart()
 		}
 	}
-	if rows := n.one("SELECT count(*) FROM t WHERE dev = 'old'"); rows != "1" {
-		t.Errorf("%s old rows are left after 60 days", rows)
+	if rows := n.storedOf("old"); rows != 1 {
+		t.Errorf("%d old rows are left after 60 days", rows)
+	}
+}
+
+func TestARevisionReplacesARowWhoseTimeWasEdited(t *testing.T) {
+	const shifted = "CREATE STREAMING TABLE shifted AS SELECT start%s AS start, dev, kwh FROM STREAM t;"
+	n := newNode(t, 0, minutely("never", "window.start AS start, dev, sum(kwh) AS kwh")+fmt.Sprintf(shifted, ""))
+	for i := range int64(30) {
+		n.reading(epoch+i*60*second, "a", 1)
+		n.settle()
+	}
+
+	n.must(n.eng.Execute(fmt.Sprintf(shifted, " + INTERVAL 1 HOUR")))
+	n.reading(epoch+2*60*second, "a", 1) // late
+	tables := sinks.Tables(n.eng.Tables())
+	if windows, rows := n.count(askAll(tables[0])), n.count(askAll(tables[1])); rows != windows || rows < 25 {
+		t.Errorf("%d stored rows for %d windows", rows, windows)
+	}
+}
+
+func TestReadingsWithOnlyADayStayPlain(t *testing.T) {
+	for query, plain := range map[string]bool{
+		"SELECT to_date(time) AS day, dev, kwh FROM STREAM m":                               true,
+		"SELECT date_trunc('hour', time) AS hour, dev, kwh FROM STREAM m":                   true,
+		"SELECT time, to_date(time) AS day, dev FROM STREAM m":                              false,
+		"SELECT to_date(time) AS day, dev, sum(kwh) AS kwh" + watermarked + "GROUP BY 1, 2": false,
+	} {
+		n := newNode(t, 0, "CREATE STREAMING TABLE t AS "+query)
+		n.prepare()
+		n.reading(epoch, "a", 1)
+		n.settle()
+		if columnar := n.state.tables["t"].columnar; columnar == plain {
+			t.Errorf("%s: stored in columns: %v", query, columnar)
+		}
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"signalbox/internal/condition"
 )
 
-// This file handles compressed rows that fail their checksum. A node that cannot copy the database from another node
+// This file handles chunks that fail their checksum. A node that cannot copy the database from another node
 // deletes only the damaged chunks, and reports their rows as lost. Partitions, chunks and the IDs of blobs are
 // explained in partition.go.
 
@@ -25,8 +25,7 @@ CREATE TABLE IF NOT EXISTS _signalbox_losses (
 
 var errChecksum = fmt.Errorf("%w: compressed rows have a wrong checksum", errDamaged)
 
-// badBlobs is an error that lists the IDs of blobs with a wrong checksum. The damage is limited to these compressed
-// rows.
+// badBlobs is an error that lists the IDs of blobs with a wrong checksum. The damage is limited to their chunks.
 type badBlobs []int64
 
 func (ids badBlobs) Error() string { return fmt.Sprintf("%v (blob %d)", errChecksum, ids[0]) }
@@ -41,7 +40,11 @@ type loss struct {
 }
 
 func (l loss) notice() string {
-	return fmt.Sprintf("results.db has lost %d rows of %s from %s to %s, because their compressed data was damaged. "+
+	if l.oldest < firstTime {
+		return fmt.Sprintf("results.db has lost %d rows or changes of %s, because their data was damaged. "+
+			"Check the disk. If history still covers them, run: signalbox refresh %[2]s", l.rows, l.table)
+	}
+	return fmt.Sprintf("results.db has lost %d rows of %s from %s to %s, because their data was damaged. "+
 		"Check the disk. If history still covers them, run: signalbox refresh %[2]s --from %[3]s --to %[5]s",
 		l.rows, l.table, text.Timestamp(l.oldest), text.Timestamp(l.newest), text.Timestamp(l.newest+1))
 }
@@ -105,33 +108,58 @@ func (s *Sink) dropChunks(ids badBlobs) error {
 }
 
 // dropChunk deletes the chunk that a damaged blob belongs to, and records the loss. It does nothing if the blob's
-// partition is already gone.
+// partition or delta is already gone.
 func (s *Sink) dropChunk(tx *sql.Tx, blob int64) error {
+	id := blob >> partitionShift
 	for _, t := range s.state.tables {
-		partitionID := blob >> (chunkBits + positionBits)
-		i := slices.IndexFunc(t.partitions, func(p partition) bool { return p.id == partitionID })
-		if i < 0 {
-			continue
+		c := s.chunksOf(tx, t)
+		if i := slices.IndexFunc(t.partitions, func(p partition) bool { return p.id == id }); i >= 0 {
+			left, lost, err := c.dropDamaged(t.partitions[i], blob)
+			if err != nil {
+				return err
+			}
+			return errors.Join(t.savePartition(tx, left), s.recordLoss(tx, t, lost))
 		}
 
-		lost, err := s.chunksOf(tx, t).dropDamaged(t.partitions[i], blob)
-		if err == nil && lost.rows > 0 {
-			_, err = tx.Exec(`INSERT INTO _signalbox_losses VALUES (?, ?, ?, ?, ?)`,
-				t.name, lost.oldest, lost.newest, lost.rows, s.opt.Now().UnixMicro())
+		if i := slices.IndexFunc(t.deltas, func(d delta) bool { return d.id == id }); i >= 0 {
+			d := t.deltas[i]
+			left, lost, err := c.dropDamaged(d.partition, blob)
+			if err != nil {
+				return err
+			}
+
+			// The revisions that the lost changes have hidden are visible again.
+			if d.moves {
+				lost.oldest = firstPlace
+			}
+			d.partition = left
+			return errors.Join(t.saveDelta(tx, d), s.recordLoss(tx, t, lost))
 		}
-		return err
 	}
 	return nil
 }
 
-// dropDamaged deletes the chunk that a blob belongs to, or the whole partition if its directory is damaged. It returns
-// the rows that are lost.
-func (c *chunkStore) dropDamaged(p partition, blob int64) (loss, error) {
+// recordLoss stores a loss. One that has no range of times counts for the whole table.
+func (s *Sink) recordLoss(tx *sql.Tx, t *table, lost loss) error {
+	if lost.rows == 0 {
+		return nil
+	}
+	if lost.oldest < firstTime {
+		lost.newest = max(lost.newest, s.afterAllReadings())
+	}
+	_, err := tx.Exec(`INSERT INTO _signalbox_losses VALUES (?, ?, ?, ?, ?)`,
+		t.name, lost.oldest, min(lost.newest, lastTime), lost.rows, s.opt.Now().UnixMicro())
+	return err
+}
+
+// dropDamaged deletes the chunk that a blob belongs to, or all chunks if the directory is damaged. It returns what is
+// left of the partition or delta, for the caller to save, and the rows that are lost.
+func (c *chunkStore) dropDamaged(p partition, blob int64) (left partition, lost loss, err error) {
 	d, err := c.directory(p)
 	if errors.Is(err, errChecksum) {
-		return loss{oldest: p.oldest, newest: p.newest, rows: p.rows}, c.table.dropPartition(c.tx, p)
+		return partition{id: p.id, span: p.span}, loss{oldest: p.oldest, newest: p.newest, rows: p.rows}, nil
 	} else if err != nil {
-		return loss{}, err
+		return p, loss{}, err
 	}
 
 	// Verify the blob again, because it may have been replaced since the failed read.
@@ -140,26 +168,28 @@ func (c *chunkStore) dropDamaged(p partition, blob int64) (loss, error) {
 		return err
 	})
 	if !errors.Is(err, errChecksum) {
-		return loss{}, err
+		return p, loss{}, err
 	}
 
 	stats, err := c.statistics(d, nil)
 	if err != nil {
-		return loss{}, err
+		return p, loss{}, err
 	}
 
 	// Rewrite the partition without the chunk.
-	var lost loss
 	w := c.newPartitionWriter(d)
-	times := stats.Cols[c.schema.Time].I64
 	damagedNumber := blob & (1<<chunkBits - 1)
 	for k, x := range d.chunks {
 		if int64(x.number) != damagedNumber {
-			w.keep(x, stats.Slice(statRows*k, statRows*(k+1)))
+			w.keep(x, stats, k)
 			continue
 		}
-		w.remove(x)
-		lost = loss{oldest: max(p.oldest, times[statRows*k+statMin]), newest: times[statRows*k+statMax], rows: x.rows}
+		if err := w.remove(x); err != nil {
+			return p, loss{}, err
+		}
+		times := c.chunkSpan(d, stats, k)
+		lost = loss{oldest: max(p.oldest, times.oldest), newest: times.newest, rows: x.rows}
 	}
-	return lost, w.commit()
+	left, err = w.finish()
+	return left, lost, err
 }

@@ -10,7 +10,10 @@ import (
 
 // columnCodec encodes the values of one column of a chunk as a blob. The blob consists of a dictionary if the values
 // are strings, a codec page, and a checksum. The zero value is ready to use.
-type columnCodec struct{ pages codec.Pages }
+type columnCodec struct {
+	pages codec.Pages
+	blob  []byte // the last result of encode, which the next call overwrites
+}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -27,19 +30,41 @@ func verified(blob []byte) ([]byte, error) {
 	return blob[:n], nil
 }
 
+// encode returns the blob of a column. The dictionary of strings must be the column's own; see gather.
 func (x *columnCodec) encode(c *column.Column) []byte {
-	var data []byte
-	if c.Type.Kind.Storage() == column.StoreDict {
-		// Build a dictionary for this chunk alone. A shared one has the strings of other rows, which may be deleted
-		// later.
-		own := column.New(c.Type, c.Len())
-		for i := range c.Len() {
-			own.AppendFrom(c, i)
+	data := x.blob[:0]
+	if c.Dict != nil {
+		data = binary.AppendUvarint(data, uint64(c.Dict.Len()))
+		for _, v := range c.Dict.Values {
+			data = codec.AppendString(data, v)
 		}
-		c = own
-		data = codec.Appended(data, func(f *codec.Fields) { f.Pass(&own.Dict.Values) })
 	}
-	return withChecksum(x.pages.Append(data, c))
+	x.blob = withChecksum(x.pages.Append(data, c))
+	return x.blob
+}
+
+// gather replaces the values of to by some rows of src. Strings get a dictionary of their own, because a shared one has
+// the strings of other rows, which may be deleted later.
+func gather(to, src *column.Column, rows []int32) {
+	to.Reset()
+	if src.Dict == nil {
+		to.Take(src, rows)
+		return
+	}
+
+	to.Dict = column.NewPackedDict(min(len(rows), src.Dict.Len()))
+	for n, i := range rows {
+		repeats := n > 0 && src.Codes[i] == src.Codes[rows[n-1]] && !to.IsNull(n-1)
+		switch {
+		case src.IsNull(int(i)):
+			to.AppendNull()
+		case repeats:
+			to.Codes = append(to.Codes, to.Codes[n-1])
+			to.SetLen(n + 1)
+		default:
+			to.AppendString(src.Str(int(i)))
+		}
+	}
 }
 
 // decode replaces the values of c by the n values of a blob. A nil blob stands for n NULLs.
@@ -56,9 +81,13 @@ func (x *columnCodec) decode(blob []byte, c *column.Column, n int) error {
 
 	r := codec.NewReader(data, "chunk")
 	if c.Type.Kind.Storage() == column.StoreDict {
+		// The strings share one allocation.
+		copied := string(data)
 		values := make([]string, r.Count())
 		for i := range values {
-			values[i] = r.String()
+			length := len(r.Bytes())
+			end := len(data) - r.Left()
+			values[i] = copied[end-length : end]
 		}
 		c.Dict = column.DictOf(values)
 	}

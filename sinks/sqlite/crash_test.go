@@ -51,10 +51,11 @@ func TestMain(m *testing.M) {
 // writeForEver continues at the cursor, some entries at a time, and
 // repeats a few, as a node does that starts again.
 func writeForEver(path string) error {
-	s, err := Open(config.Fill(Options{Path: path}))
+	s, err := Open(config.Fill(Options{Path: path, PlainCopy: true}))
 	if err != nil {
 		return err
 	}
+	s.sizes = smallSizes
 	upTo, _, err := s.Cursor(context.Background())
 	if err != nil {
 		return err
@@ -70,6 +71,7 @@ func writeForEver(path string) error {
 		}
 		upTo += 5
 		fmt.Println(upTo) // only after Write returned
+		s.Maintain(context.Background())
 	}
 }
 
@@ -95,6 +97,9 @@ func TestKilledWhileWriting(t *testing.T) {
 		}
 		if rows != int64(upTo) || sum != int64(upTo)*int64(upTo+1)/2 {
 			t.Fatalf("round %d: cursor %d, but %d rows with the sum %d", round, upTo, rows, sum)
+		}
+		if stored := (&store{Sink: s, t: t}).count(askAll(counterTable())); stored != int(rows) {
+			t.Fatalf("round %d: %d rows in columns, and %d in the plain copy", round, stored, rows)
 		}
 		if err := s.Close(); err != nil {
 			t.Fatal(err)

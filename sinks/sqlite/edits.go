@@ -1,7 +1,6 @@
 package sqlite
 
 import (
-	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -67,8 +66,8 @@ func (t *table) apply(e ddl.Edit) {
 		default: // the values have to be converted into a new column
 			t.columns = append(t.columns, to)
 			t.conversions = append(t.conversions, conversion{c, sources[i], t.position(to.Name)})
-			t.converting = true
-			t.convertedTo = rowKey{}
+			t.filling = true
+			t.filledTo = cursor{}
 		}
 	}
 }
@@ -84,11 +83,15 @@ func (t *table) retire(position int) {
 	}
 }
 
-// alter gives the table in the database the columns of next, which has the same positions and perhaps more.
+// alter gives the plain table the columns of next, which has the same positions and perhaps more.
 func (t *table) alter(tx *sql.Tx, next *table) error {
+	if t.plain == plainAbsent {
+		return nil
+	}
+
 	// Columns are renamed in two rounds, away to temporary names and back, because names may swap.
 	var away, back, added []string
-	rename := "ALTER TABLE " + quote(t.name) + " RENAME COLUMN "
+	rename := "ALTER TABLE " + quote(t.plainName()) + " RENAME COLUMN "
 	for i, c := range next.columns {
 		if i >= len(t.columns) {
 			added = append(added, t.addColumn(c))
@@ -121,8 +124,8 @@ func (t *table) isConverted(position int) bool {
 	return slices.ContainsFunc(t.conversions, func(c conversion) bool { return c.to == position })
 }
 
-// convert fills in the converted values that stored rows lack, and returns the indexes of the rows that it changed.
-func (t *table) convert(rows *column.Batch) (changed []int32) {
+// convert fills in the converted values that stored rows lack.
+func (t *table) convert(rows *column.Batch) {
 	for _, c := range t.conversions {
 		if rows.Cols[c.to] == nil || rows.Cols[c.from] == nil || !rows.Cols[c.to].HasNulls() {
 			continue
@@ -134,44 +137,8 @@ func (t *table) convert(rows *column.Batch) (changed []int32) {
 		for i := range rows.Len {
 			if target.IsNull(i) && !converted.IsNull(i) {
 				target.Set(i, datum(sqlValue(c.To.Type, converted.Datum(i)), target.Type))
-				changed = append(changed, int32(i))
 			}
 		}
 		rows.Cols[c.to] = target
 	}
-	slices.Sort(changed)
-	return slices.Compact(changed)
-}
-
-// convertRows is how many plain rows one transaction converts.
-const convertRows = 1 << 14
-
-// convertNext stores the converted values of the next plain rows, for programs that read the file directly. It returns
-// the number of rows that it has read.
-func (t *table) convertNext(ctx context.Context, tx *sql.Tx) (rows int, err error) {
-	q := plainQuery{where: "true", order: t.key()}
-	if last := t.convertedTo; last.id != nil && t.byTime {
-		q.and("("+t.key()+") > (?, ?)", last.time, last.id)
-	} else if last.id != nil {
-		q.and(row.ID+" > ?", last.id)
-	}
-
-	part, err := t.firstPlain(ctx, tx, q, func(b *column.Batch) bool { return b.Len >= convertRows })
-	if err != nil {
-		return 0, err
-	}
-
-	// Remember where to continue. An empty part means that the conversion is finished.
-	t.converting = part.Len > 0
-	t.convertedTo = rowKey{}
-	if t.converting {
-		id := idAt(part, part.Len-1)
-		t.convertedTo.id = id[:]
-		if t.byTime {
-			t.convertedTo.time = t.plainValue(part, part.Schema.Time, part.Len-1).(string)
-		}
-	}
-
-	changed := t.convert(part)
-	return part.Len, errors.Join(t.insertPlain(tx, part.Pick(changed)), t.saveLayout(tx))
 }

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"database/sql"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,10 +36,11 @@ func (s *Sink) Erase(tombstones []sinks.Tombstone) error {
 		if t.Index <= done {
 			continue
 		}
-		if err := s.exposeCompressed(t.Tables); err != nil {
-			return fmt.Errorf("sqlite: forget at log index %d: %w", t.Index, err)
+		err := s.eraseRows(t)
+		if err == nil {
+			err = s.inTransaction(func(tx *sql.Tx) error { return eraseAlerts(tx, t) })
 		}
-		if err := s.inTransaction(func(tx *sql.Tx) error { return s.erase(tx, t) }); err != nil {
+		if err != nil {
 			return fmt.Errorf("sqlite: forget at log index %d: %w", t.Index, err)
 		}
 		if _, err := s.db.Exec(`PRAGMA wal_checkpoint(TRUNCATE)`); err != nil {
@@ -48,31 +50,8 @@ func (s *Sink) Erase(tombstones []sinks.Tombstone) error {
 	return nil
 }
 
-// exposeCompressed handles the compressed rows that a deletion would not reach. It drops the rows that retention has
-// hidden, and finishes decompressing the versions of the tables that were set aside.
-func (s *Sink) exposeCompressed(tables []engine.Selector) (err error) {
-	for _, rows := range tables {
-		current := strings.ToLower(storedName(rows.Name))
-		for name, t := range s.state.tables {
-			if name == current && len(t.partitions) > 0 {
-				err = s.inTransaction(func(tx *sql.Tx) error { return s.chunksOf(tx, t).dropHidden() })
-			}
-			for err == nil && strings.HasPrefix(name, current+"$old") && len(t.partitions) > 0 {
-				err = s.inTransaction(func(tx *sql.Tx) error {
-					_, err := s.decompress(tx, t)
-					return err
-				})
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// erase applies one tombstone, and records its log index.
-func (s *Sink) erase(tx *sql.Tx, t sinks.Tombstone) error {
+// eraseAlerts deletes the alerts of a tombstone, and records that it is applied.
+func eraseAlerts(tx *sql.Tx, t sinks.Tombstone) error {
 	for _, rule := range t.Rules {
 		where := `_index <= ? AND rule_group || '/' || rule = ?`
 		args := []any{int64(t.Index), rule.Name}
@@ -87,50 +66,95 @@ func (s *Sink) erase(tx *sql.Tx, t sinks.Tombstone) error {
 		}
 	}
 
-	// The running tables get ordinary deletions, so only the versions that were set aside are left.
-	for _, rows := range t.Tables {
-		for name, table := range s.state.tables {
-			if !strings.HasPrefix(name, strings.ToLower(storedName(rows.Name))+"$old") {
-				continue
-			}
-			if err := table.erase(tx, rows, s.schemas[strings.ToLower(rows.Name)], t.Index); err != nil {
-				return err
-			}
-		}
-	}
-
 	_, err := tx.Exec(`INSERT OR REPLACE INTO _signalbox_erased (id, up_to) VALUES (1, ?)`, int64(t.Index))
 	return err
 }
 
-// erase deletes the selected rows that were written up to a log index. It does nothing if the table lacks a column of
-// the key. The schema has the declared types of the key, and may be nil.
-func (t *table) erase(tx *sql.Tx, rows engine.Selector, schema *column.Schema, upTo uint64) error {
-	where := row.Index + " <= ?"
-	args := []any{int64(upTo)}
-	for name, text := range rows.Key {
-		var value any = text
-		stored := quote(row.Escape(name))
-		switch t.typeOf(row.Escape(name)) {
-		case "":
-			return nil
-		case "INTEGER":
-			// Compare as text, because SQLite's own conversion would not match true, and would take 007 for 7.
-			stored = "CAST(" + stored + " AS TEXT)"
-			value = rows.TextAs(name, column.BigInt)
-		case "REAL":
-			// A FLOAT is widened when it is stored: 0.1 becomes 0.10000000149011612.
-			widened, err := strconv.ParseFloat(text, 32)
-			if err == nil && row.KindOf(schema, name) == column.Float {
-				value = sqlValue(column.Of(column.Float), column.F64(widened))
-			}
+// eraseRows removes the rows of a tombstone from the file. The running tables have got ordinary deletions, which only
+// hide rows. The versions that were set aside have got none.
+func (s *Sink) eraseRows(tombstone sinks.Tombstone) error {
+	// Totals that included the device were revised, and their tables are not named.
+	for _, t := range s.state.tables {
+		if err := s.foldAll(t); err != nil {
+			return err
 		}
-		where = where + " AND " + stored + " = ?"
-		args = append(args, value)
 	}
 
-	_, err := tx.Exec("DELETE FROM "+quote(t.name)+" WHERE "+where, args...)
-	return err
+	for _, rows := range tombstone.Tables {
+		current := strings.ToLower(storedName(rows.Name))
+		for name, t := range s.state.tables {
+			var err error
+			if name == current {
+				err = s.purge(t, nil, nil)
+			} else if strings.HasPrefix(name, current+"$old") {
+				err = s.eraseOld(t, rows, tombstone.Index)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// eraseOld deletes the selected rows that were written up to a log index. It does nothing if the table lacks a column of
+// the key.
+func (s *Sink) eraseOld(t *table, rows engine.Selector, upTo uint64) error {
+	schema := s.declared[strings.ToLower(storedName(rows.Name))].Schema
+	plain := plainQuery{where: row.Index + " <= ?", args: []any{int64(upTo)}}
+	key := map[int]any{} // the values that SQLite stores, by position
+	for name := range rows.Key {
+		at := t.position(row.Escape(name))
+		if at < 0 {
+			return nil
+		}
+		key[at] = storedKey(rows, name, t.columnAt(at).Type, row.KindOf(schema, name))
+		if key[at] == nil {
+			return nil
+		}
+		plain.and(quote(row.Escape(name))+" = ?", key[at])
+	}
+
+	if t.plain != plainAbsent {
+		if _, err := s.db.Exec("DELETE FROM "+quote(t.plainName())+" WHERE "+plain.where, plain.args...); err != nil {
+			return s.handleDamage(err)
+		}
+	}
+
+	index := t.position(row.Index)
+	return s.purge(t, append(slices.Collect(maps.Keys(key)), index), func(rows *column.Batch, i int) bool {
+		for at, value := range key {
+			if sqlValue(rows.Cols[at].Type, rows.Cols[at].Datum(i)) != value {
+				return false
+			}
+		}
+		return uint64(rows.Cols[index].I64[i]) <= upTo
+	})
+}
+
+// storedKey returns the value that a key column has in a column of an SQL type, or nil if none can match. declared is
+// the type of the key column in the query.
+func storedKey(rows engine.Selector, name, sqlType string, declared column.Kind) any {
+	switch sqlType {
+	case "INTEGER":
+		// A device named 007 is not the number 7.
+		text := rows.TextAs(name, column.BigInt)
+		if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
+			return n
+		}
+		return nil
+	case "REAL":
+		// A FLOAT is widened when it is stored: 0.1 becomes 0.10000000149011612.
+		bits := 64
+		if declared == column.Float {
+			bits = 32
+		}
+		if f, err := strconv.ParseFloat(rows.Key[name], bits); err == nil {
+			return sqlValue(column.Of(column.Double), column.F64(f))
+		}
+		return nil
+	}
+	return rows.Key[name]
 }
 
 // Leftovers implements sinks.LeftoverLister.
@@ -154,11 +178,13 @@ func (s *Sink) Leftovers(running []sinks.Table, erased []engine.Selector) (names
 			continue
 		}
 
-		hasRows := false
-		if err := s.db.QueryRow("SELECT EXISTS (SELECT 1 FROM " + quote(t.name) + ")").Scan(&hasRows); err != nil {
-			return nil, fmt.Errorf("sqlite: %s: %w", t.name, err)
+		hasRows := !t.stored().isEmpty()
+		if !hasRows && t.plain != plainAbsent {
+			if err := s.db.QueryRow("SELECT EXISTS (SELECT 1 FROM " + quote(t.plainName()) + ")").Scan(&hasRows); err != nil {
+				return nil, fmt.Errorf("sqlite: %s: %w", t.name, err)
+			}
 		}
-		if hasRows || len(t.partitions) > 0 {
+		if hasRows {
 			names = append(names, t.name)
 		}
 	}

@@ -23,6 +23,7 @@ func TestForgetFindsNumericKeysInOldTables(t *testing.T) {
 				{Name: "card", Type: column.Of(c.kind)}, {Name: "extra", Type: column.Of(extra)}}}}
 		}
 		s, before := newStore(t, smallSizes), taps(column.BigInt)
+		s.opt.PlainCopy = true
 		rows := column.NewBatch(before.Schema, 2)
 		rows.AppendRow(column.F64(c.forgotten), column.I64(1))
 		rows.AppendRow(column.F64(c.other), column.I64(2))
@@ -30,8 +31,15 @@ func TestForgetFindsNumericKeysInOldTables(t *testing.T) {
 		s.must(s.Prepare(t.Context(), []sinks.Table{taps(column.String)}))
 		device := engine.Selector{Name: "Taps", Key: map[string]string{"card": c.key}}
 		s.must(s.Erase([]sinks.Tombstone{{Index: s.index, Tables: []engine.Selector{device}}}))
-		if got := s.one(`SELECT group_concat(extra) FROM "Taps$old1"`); got != "2" {
-			t.Errorf("%s %s: rows %s remain, want only 2", c.kind, c.key, got)
+
+		// The copy is checked as forget has left it, and again after it was filled from the columns.
+		for range 2 {
+			if got := s.one(`SELECT group_concat(extra) FROM "Taps$old1"`); got != "2" {
+				t.Errorf("%s %s: rows %s remain, want only 2", c.kind, c.key, got)
+			}
+			s.exec(`DROP TABLE "Taps$old1"`)
+			s.state = nil
+			s.settle()
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestRowsAgeByATimeThatIsNoKey(t *testing.T) {
 			}
 			got := "no table"
 			for _, def := range sinks.Tables(n.eng.Tables()) {
-				if def.Name == "q" && !def.Compressible {
+				if def.Name == "q" && !def.FixedTime {
 					got = fmt.Sprint(def.EventTime)
 				}
 			}

@@ -100,6 +100,8 @@ func (s *Sink) beginRead(db *sql.DB, name string) (*sql.Tx, *table, error) {
 
 	described := *t
 	described.partitions = slices.Clone(t.partitions)
+	described.columns = slices.Clone(t.columns)
+	described.deltas = slices.Clone(t.deltas)
 	return tx, &described, nil
 }
 

@@ -12,8 +12,12 @@ import (
 	"signalbox/sinks/row"
 )
 
-// layoutVersion is the version of the format of layouts, partitions and chunks.
-const layoutVersion = 1
+// These are the versions of the format of layouts, partitions and chunks. A table keeps the first until its migration
+// begins, so that release 0.9.0 can open it.
+const (
+	plainLayout    = 1
+	columnarLayout = 2
+)
 
 const layoutTable = `
 CREATE TABLE IF NOT EXISTS _signalbox_layouts (name TEXT PRIMARY KEY, layout BLOB NOT NULL) WITHOUT ROWID;`
@@ -25,26 +29,39 @@ type layout struct {
 	// anyKey is set if an earlier release may have stored the table by _id alone, so that either primary key is
 	// acceptable.
 	anyKey        bool
-	compressAfter time.Duration
+	compressAfter time.Duration // as declared; negative for 'never'
 
 	edit        uint64 // version of the last column edit that was applied
 	conversions []conversion
-	converting  bool   // plain rows after convertedTo may lack converted values
-	convertedTo rowKey // the last row that is converted; zero if there is none
+
+	// filling is set while the plain table may lack rows or converted values from filledTo on.
+	filling  bool
+	filledTo cursor
+
+	// columnar is set once the migration has begun; see migrate.go. The other fields are stored only then.
+	columnar     bool
+	migrating    bool
+	migratesUpTo uint64 // a log index
+	movedTo      cursor
+
+	timeChanges bool // under some definition of the table, a revision could change the time of a row
+
+	plain   plainState
+	copyFor time.Duration // how long the plain table keeps rows; 0 if it is no copy
 }
 
-// rowKey is the primary key of a plain row.
-type rowKey struct {
-	time string
-	id   []byte
-}
+// hasUnmovedRows reports whether the node has to read the plain table.
+func (l *layout) hasUnmovedRows() bool { return !l.columnar || l.migrating }
 
 // layoutFields encodes or decodes the columns and the layout of the table.
 func (t *table) layoutFields(f *codec.Fields) {
-	version := uint8(layoutVersion)
+	version := uint8(plainLayout)
+	if t.columnar {
+		version = columnarLayout
+	}
 	f.Pass(&version)
-	if version != layoutVersion {
-		f.R.Fail("version %d, and this program reads %d: install a later release", version, layoutVersion)
+	if version != plainLayout && version != columnarLayout {
+		f.R.Fail("version %d, and this program reads %d: install a later release", version, columnarLayout)
 	}
 
 	codec.List(f, &t.columns, func(c *row.Column) { f.Pass(&c.Name, &c.Type) })
@@ -53,7 +70,18 @@ func (t *table) layoutFields(f *codec.Fields) {
 		f.Pass(&c.from, &c.to)
 		c.Fields(f)
 	})
-	f.Pass(&t.converting, &t.convertedTo.time, &t.convertedTo.id)
+	f.Pass(&t.filling)
+
+	if version == plainLayout {
+		f.Pass(new(string), new([]byte)) // how far release 0.9.0 has filled; empty for the beginning
+		return
+	}
+
+	t.columnar = true
+	t.filledTo.fields(f)
+	f.Pass(&t.migrating, &t.migratesUpTo)
+	t.movedTo.fields(f)
+	f.Pass(&t.byTime, &t.timeChanges, (*uint8)(&t.plain), (*int64)(&t.copyFor))
 }
 
 // saveLayout stores the layout if it has changed.
@@ -67,29 +95,77 @@ func (t *table) saveLayout(tx *sql.Tx) error {
 	return err
 }
 
-// loadLayouts reads the layout of each table. It must run after loadPartitions, because chunks and conversions refer to
-// columns by position, so a table that has any must keep its saved column order.
-func (s *state) loadLayouts(db *sql.DB) error {
-	var repairs []string
-	var name string
-	var data []byte
-	err := eachRow(db, `SELECT name, layout FROM _signalbox_layouts`, []any{&name, &data}, func() error {
-		t := s.tables[strings.ToLower(name)]
-		if t == nil {
+// loadTables reads the result tables. It leaves out a table below feature level 10 that another program has dropped.
+func (s *state) loadTables(db *sql.DB) error {
+	var all []*table
+	var t table
+	var layout []byte
+	const query = `SELECT t.name, t.time_column, coalesce(r.nanoseconds, 0), l.layout FROM _signalbox_tables t
+LEFT JOIN _signalbox_retention r USING (name) LEFT JOIN _signalbox_layouts l USING (name)`
+	err := eachRow(db, query, []any{&t.name, &t.time, &t.retention, &layout}, func() error {
+		found := &table{name: t.name, time: t.time, retention: t.retention, savedLayout: string(layout)}
+		all = append(all, found)
+		if layout == nil {
 			return nil
 		}
-
-		var saved table
-		r := codec.NewReader(data, "layout of table "+name)
-		saved.layoutFields(&codec.Fields{R: r})
-		t.layout = saved.layout
-		if len(t.partitions) > 0 || len(t.conversions) > 0 {
-			repairs = append(repairs, t.keepPositions(saved.columns)...)
-		}
+		r := codec.NewReader(layout, "layout of table "+t.name)
+		found.layoutFields(&codec.Fields{R: r})
 		return r.End()
 	})
+	if err != nil {
+		return err
+	}
 
-	if err == nil && repairs != nil {
+	for _, t := range all {
+		if err := t.loadPlainColumns(db); err != nil {
+			return err
+		}
+		if t.columnar || t.plain != plainAbsent {
+			s.tables[strings.ToLower(t.name)] = t
+		}
+	}
+	return nil
+}
+
+// loadPlainColumns reconciles the saved columns with those of the plain table, which other programs may have changed.
+func (t *table) loadPlainColumns(db *sql.DB) error {
+	if t.plain == plainAbsent {
+		return nil
+	}
+
+	var found []row.Column
+	var c row.Column
+	var key int
+	byTime := false
+	query := "SELECT name, type, pk FROM pragma_table_info('" + strings.ReplaceAll(t.plainName(), "'", "''") + "')"
+	err := eachRow(db, query, []any{&c.Name, &c.Type, &key}, func() error {
+		found = append(found, c)
+		byTime = byTime || (key > 0 && c.Name != row.ID)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	// If the copy was dropped, it is filled again.
+	if found == nil {
+		t.plain = plainAbsent
+		t.copyFor = 0
+		t.migrating = false
+		return nil
+	}
+
+	// Chunks and conversions refer to columns by position, so a table that has any must keep its saved column order.
+	saved := t.columns
+	t.columns = found
+	t.byTime = byTime
+	hasPartitions := false
+	err = db.QueryRow(`SELECT EXISTS (SELECT 1 FROM _signalbox_partitions WHERE name = ?)`, t.name).Scan(&hasPartitions)
+	if err != nil || !(t.columnar || hasPartitions || len(t.conversions) > 0) {
+		return err
+	}
+
+	if repairs := t.keepPositions(saved); repairs != nil {
 		_, err = db.Exec(strings.Join(repairs, "; "))
 	}
 	return err
@@ -111,7 +187,7 @@ func (t *table) keepPositions(saved []row.Column) (repairs []string) {
 
 // addColumn returns the statement that adds a column to the table.
 func (t *table) addColumn(c row.Column) string {
-	return fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s %s", quote(t.name), quote(c.Name), c.Type)
+	return fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s %s", quote(t.plainName()), quote(c.Name), c.Type)
 }
 
 // eachRow scans each row of a query into the same variables, and then calls use.

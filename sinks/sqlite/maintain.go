@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,16 +13,10 @@ import (
 )
 
 const (
-	// maintainRows is how many rows of each table one call of Maintain handles. It is more than a write adds, so that
-	// maintenance keeps up with a backlog.
-	maintainRows = 1 << 17
-	// stepRows is the minimum that one transaction counts towards maintainRows.
-	stepRows = 1 << 12
+	// minStepShare gives the least that one transaction counts towards chunkSizes.step.
+	minStepShare = 32
 
 	maintainRetry = time.Minute
-
-	// largeTableRows is the size from which compression is suggested.
-	largeTableRows = 1_000_000
 
 	// Free pages are returned to the file system once they exceed an eighth of the file. These constants bound that
 	// threshold.
@@ -40,10 +33,6 @@ type maintenance struct {
 	// retryAt has the time of the next attempt after a failure, by table. The key wholeFile stands for maintainFile.
 	retryAt map[string]time.Time
 	notices sync.Map // messages for those failures; read without Sink.mu
-
-	large     sync.Map // the result of IsLarge, by table; read without Sink.mu
-	largeRows int      // largeTableRows, except in tests
-	checkedAt int64    // size of the file when findLargeTables last counted rows
 }
 
 // Conditions implements condition.Source.
@@ -56,18 +45,27 @@ func (s *Sink) Conditions() []condition.Condition {
 	return append(condition.Each(condition.SinkAdvice, "", failures...), s.lossConditions()...)
 }
 
-// Maintain implements sinks.Maintainer. It compresses, decompresses and converts rows, and shrinks the file.
+// Maintain implements sinks.Maintainer. It merges deltas, migrates plain rows, keeps the plain copies, and shrinks the
+// file. Each table gets more effort than a write adds, so that maintenance keeps up with a backlog.
 func (s *Sink) Maintain(ctx context.Context) (more bool) {
 	for _, name := range s.tableNames() {
 		done := 0
-		for done < maintainRows {
-			rows := s.attempt(ctx, name, func() (int, error) { return s.maintainTable(ctx, s.state.tables[name]) })
-			if rows == 0 {
+		for overloaded := false; done < s.sizes.step || overloaded; {
+			effort := s.attempt(ctx, name, func() (int, error) {
+				t := s.state.tables[name]
+				if t == nil { // The database was replaced in the meantime.
+					return 0, nil
+				}
+				effort, err := s.maintainTable(ctx, t)
+				overloaded = s.isOverloaded(t)
+				return effort, err
+			})
+			if effort == 0 {
 				break
 			}
-			done += max(rows, stepRows)
+			done += max(effort, s.sizes.step/minStepShare)
 		}
-		more = more || done >= maintainRows
+		more = more || done >= s.sizes.step
 	}
 	return s.attempt(ctx, wholeFile, s.maintainFile) > 0 || more
 }
@@ -98,47 +96,51 @@ func (s *Sink) attempt(ctx context.Context, table string, step func() (int, erro
 
 	what := "shrink the file"
 	if table != wholeFile {
-		what = "compress or convert the rows of " + table
+		what = "merge, migrate or copy the rows of " + table
 	}
 	s.retryAt[table] = time.Now().Add(maintainRetry)
 	s.notices.Store(table, fmt.Sprintf("results.db cannot %s, and retries every minute: %v", what, err))
 	return 0
 }
 
-// maintainTable runs the next transaction that a table needs. It returns about how many rows that involved, or 0 if
-// nothing is due.
-func (s *Sink) maintainTable(ctx context.Context, t *table) (rows int, err error) {
-	if t == nil { // The database was replaced in the meantime.
-		return 0, nil
+// step is one transaction of the background work on a table. It returns about how many rows that involved.
+type step func(*sql.Tx, *native) (int, error)
+
+// maintainTable runs the next step that a table needs. It returns its effort, or 0 if nothing is due.
+func (s *Sink) maintainTable(ctx context.Context, t *table) (effort int, err error) {
+	next, err := s.nextStep(ctx, t)
+	if err != nil || next == nil {
+		return 0, err
 	}
 
-	var step func(*sql.Tx) (int, error)
-	if t.compresses() {
-		from, to, due, err := s.compressionDue(t)
+	err = s.inWriteTransaction(func(tx *sql.Tx, n *native) error {
+		effort, err = next(tx, n)
 		if err != nil {
-			return 0, err
+			return err
 		}
-		if due {
-			step = func(tx *sql.Tx) (int, error) { return s.compress(ctx, tx, t, from, to) }
-		}
-	} else if len(t.partitions) > 0 {
-		step = func(tx *sql.Tx) (int, error) { return s.decompress(tx, t) }
-	}
-	if step == nil && t.converting {
-		step = func(tx *sql.Tx) (int, error) { return t.convertNext(ctx, tx) }
-	}
-	if step == nil {
-		return 0, nil
-	}
-
-	err = s.inTransaction(func(tx *sql.Tx) error {
-		rows, err = step(tx)
-		return err
+		return t.saveLayout(tx)
 	})
-	return max(1, rows), err
+	return max(1, effort), err
 }
 
-// maintainFile looks for large tables and releases some free pages. It returns the number of pages released.
+// nextStep returns the most urgent work on a table, or nil.
+func (s *Sink) nextStep(ctx context.Context, t *table) (step, error) {
+	if !t.columnar {
+		return s.plainFormStep(ctx, t)
+	}
+	if t.copyFor > 0 && s.wantedCopy(t) == 0 {
+		return func(tx *sql.Tx, _ *native) (int, error) { return 0, t.endCopy(tx) }, nil
+	}
+	if compaction := s.compactionStep(t); compaction != nil {
+		return compaction, nil
+	}
+	if t.migrating {
+		return func(tx *sql.Tx, _ *native) (int, error) { return s.migrate(ctx, tx, t) }, nil
+	}
+	return s.copyStep(ctx, t), nil
+}
+
+// maintainFile releases some free pages. It returns the number of pages released.
 func (s *Sink) maintainFile() (int, error) {
 	var pageSize, pages, free, autoVacuum int64
 	for name, into := range map[string]*int64{
@@ -149,13 +151,6 @@ func (s *Sink) maintainFile() (int, error) {
 	}
 
 	size := pages * pageSize
-	// Count rows again only once the file has grown by an eighth.
-	if size > s.checkedAt+s.checkedAt/8 {
-		if err := s.findLargeTables(size); err != nil {
-			return 0, err
-		}
-	}
-
 	allowedFree := min(max(size/8, minFreeBytes), maxFreeBytes) / pageSize
 	excess := min(vacuumPages, free-allowedFree)
 	if autoVacuum == 0 || excess <= 0 {
@@ -183,37 +178,4 @@ func enableShrinking(db *sql.DB) error {
 		_, err = db.Exec(`PRAGMA auto_vacuum = incremental; VACUUM`)
 	}
 	return err
-}
-
-// IsLarge implements sinks.Compressor.
-func (s *Sink) IsLarge(table string) bool {
-	large, _ := s.large.Load(strings.ToLower(storedName(table)))
-	return large == true
-}
-
-// findLargeTables counts the plain rows of each table, unless too few rows have changed for any to be large.
-func (s *Sink) findLargeTables(fileSize int64) error {
-	var changes int64
-	err := s.db.QueryRow("SELECT total_changes()").Scan(&changes)
-	if err != nil || changes < s.state.smallUntil {
-		return err
-	}
-
-	s.checkedAt = fileSize
-	most := 0
-	for name, t := range s.state.tables {
-		rows := 0
-		if t.compressAfter == 0 {
-			query := "SELECT count(*) FROM (SELECT 1 FROM " + quote(t.name) + " LIMIT ?)"
-			if err := s.db.QueryRow(query, s.largeRows+1).Scan(&rows); err != nil {
-				return err
-			}
-		}
-		s.large.Store(name, rows > s.largeRows)
-		most = max(most, rows)
-	}
-
-	// The largest table needs at least this many further changes to become large.
-	s.state.smallUntil = changes + int64(s.largeRows+1-most)
-	return nil
 }

@@ -1,17 +1,18 @@
 package sqlite
 
 import (
-	"cmp"
+	"math"
 	"math/bits"
 	"slices"
+	"strings"
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 )
 
-// Queries get rows ordered by time, device and ID, whether the rows are plain or compressed, because first(), LIMIT and
-// the rounding of sums depend on the order. A partition stores its rows by device, time and ID, so a stable sort by
-// time restores that order.
+// Queries get rows ordered by place, device and ID, however they are stored, because first(), LIMIT and the rounding of
+// sums depend on the order. Chunks hold their rows by device, place and ID, so a stable sort by place restores that
+// order.
 
 // devicePositions returns the positions of the device columns in stored rows.
 func (t *table) devicePositions() (positions []int) {
@@ -22,6 +23,9 @@ func (t *table) devicePositions() (positions []int) {
 	}
 	return positions
 }
+
+// tiePositions returns the positions of the columns that order the rows of one place.
+func (t *table) tiePositions() []int { return append(t.devicePositions(), idHigh, idLow) }
 
 // compareRows compares row i of a with row j of b by the columns at some positions. NULL sorts first.
 func compareRows(a *column.Batch, i int, b *column.Batch, j int, positions []int) int {
@@ -42,97 +46,163 @@ func compareRows(a *column.Batch, i int, b *column.Batch, j int, positions []int
 	return 0
 }
 
-// sortedBy returns the ordinals of rows in the order of some columns. Ties keep their order.
-func sortedBy(rows *column.Batch, positions []int) []int32 {
-	if len(positions) == 0 || rows.Cols[positions[0]].Type.Kind != column.String {
-		return sortRows(batch.AppendOrdinals(nil, rows.Len), rows, positions)
+// sortKeys returns, for each of some columns, integers that sort as its values do in compareRows.
+func sortKeys(rows *column.Batch, positions []int) (levels [][]int64) {
+	for _, at := range positions {
+		levels = append(levels, sortKeysOf(rows.Cols[at]))
 	}
-
-	// Group by the first column, usually the device. Rows mostly arrive in order of time, so each group is then sorted
-	// already.
-	order := make([]int32, 0, rows.Len)
-	groups := groupByString(rows.Cols[positions[0]])
-	slices.SortFunc(groups, func(a, b []int32) int {
-		return compareRows(rows, int(a[0]), rows, int(b[0]), positions[:1])
-	})
-	for _, group := range groups {
-		order = append(order, sortRows(group, rows, positions[1:])...)
-	}
-	return order
+	return levels
 }
 
-// sortRows sorts ordinals of rows in place by some columns, and breaks ties by ordinal.
-func sortRows(order []int32, rows *column.Batch, positions []int) []int32 {
-	slices.SortFunc(order, func(i, j int32) int {
-		return cmp.Or(compareRows(rows, int(i), rows, int(j), positions), int(i-j))
-	})
-	return order
-}
+func sortKeysOf(c *column.Column) []int64 {
+	storage := c.Type.Kind.Storage()
+	if storage == column.StoreI64 && !c.HasNulls() {
+		return c.I64
+	}
 
-// groupByString lists the rows of each value that occurs, NULL included.
-func groupByString(c *column.Column) [][]int32 {
-	groups := make([][]int32, c.Dict.Len()+1)
-	for i, code := range c.Codes {
-		if c.IsNull(i) {
-			code = uint32(c.Dict.Len())
+	var ranks []int64
+	if storage == column.StoreDict {
+		ranks = rankStrings(c.Dict.Values)
+	}
+
+	keys := make([]int64, c.Len())
+	for i := range keys {
+		switch {
+		case c.IsNull(i):
+			keys[i] = math.MinInt64
+		case storage == column.StoreDict:
+			keys[i] = ranks[c.Codes[i]]
+		case storage == column.StoreF64:
+			// The bits of a negative number sort in reverse.
+			raw := int64(math.Float64bits(c.F64[i]))
+			keys[i] = raw ^ (raw >> 63 & math.MaxInt64)
+		default:
+			keys[i] = c.I64[i]
 		}
-		groups[code] = append(groups[code], int32(i))
 	}
-	return slices.DeleteFunc(groups, func(rows []int32) bool { return rows == nil })
+	return keys
 }
 
-// timeSorter is a radix sort that reuses its buffers. The zero value is ready to use.
-type timeSorter struct{ order, spare, starts []int32 }
-
-// sort returns the ordinals of times in ascending order, valid until the next call. Ties keep their order.
-func (s *timeSorter) sort(times []int64) []int32 {
-	s.order = batch.AppendOrdinals(s.order[:0], len(times))
-	if slices.IsSorted(times) {
-		return s.order
+// rankStrings returns for each value the number of distinct values that are less.
+func rankStrings(values []string) []int64 {
+	distinct := column.NewPackedDict(0)
+	ranks := make([]int64, len(values))
+	for i, v := range values {
+		ranks[i] = int64(distinct.Code(v))
 	}
 
-	s.spare = slices.Grow(s.spare[:0], len(times))[:len(times)]
-	least := slices.Min(times)
+	sorted := batch.AppendOrdinals(nil, distinct.Len())
+	slices.SortFunc(sorted, func(a, b int32) int { return strings.Compare(distinct.Values[a], distinct.Values[b]) })
+	rankOfCode := make([]int64, len(sorted))
+	for rank, code := range sorted {
+		rankOfCode[code] = int64(rank)
+	}
+
+	for i, code := range ranks {
+		ranks[i] = rankOfCode[code]
+	}
+	return ranks
+}
+
+// tieLength returns how many rows at the start of order have the same key.
+func tieLength(order []int32, keys []int64) int {
+	n := 1
+	for n < len(order) && keys[order[n]] == keys[order[0]] {
+		n++
+	}
+	return n
+}
+
+// wholePlaces returns how many rows to take from the start of order, which is sorted by place: n, plus the following
+// rows that have the same place as the last of those. It returns at most len(order).
+func wholePlaces(order []int32, places []int64, n int) int {
+	if n >= len(order) {
+		return len(order)
+	}
+	return n - 1 + tieLength(order[n-1:], places)
+}
+
+// sorter is a stable radix sort that reuses its buffers. The zero value is ready to use.
+type sorter struct {
+	spare []int32
+	ends  []int32 // a stack with the ends of the buckets of each level of recursion
+}
+
+// sort sorts ordinals of rows by their keys in the first level, ties by the next level, and so on.
+func (s *sorter) sort(order []int32, levels ...[]int64) {
+	if len(order) < 2 || len(levels) == 0 {
+		return
+	}
+
+	keys := levels[0]
+	s.sortBy(order, keys)
+	for len(order) > 0 && len(levels) > 1 {
+		n := tieLength(order, keys)
+		s.sort(order[:n], levels[1:]...)
+		order = order[n:]
+	}
+}
+
+// sortBy distributes rows by the highest bits in which their keys differ, into about as many buckets as there are rows,
+// and then sorts each bucket.
+func (s *sorter) sortBy(order []int32, keys []int64) {
+	const fewRows, maxDigitBits = 24, 18
+	if len(order) <= fewRows {
+		insertionSort(order, keys)
+		return
+	}
+
+	least, most, sorted := keys[order[0]], keys[order[0]], true
 	var differing uint64
-	for _, t := range times {
-		differing |= uint64(t - least)
+	for _, i := range order {
+		sorted = sorted && keys[i] >= most
+		least = min(least, keys[i])
+		most = max(most, keys[i])
+		differing |= uint64(keys[i] ^ keys[order[0]])
+	}
+	if sorted {
+		return
 	}
 
-	// The highest digit alone is enough if it tells all times apart, as it does for windows.
-	const digitBits = 12
-	s.pass(times, least, max(0, bits.Len64(differing)-digitBits), digitBits)
-	if slices.IsSortedFunc(s.order, func(i, j int32) int { return cmp.Compare(times[i], times[j]) }) {
-		return s.order
+	digitBits := min(bits.Len(uint(len(order))), maxDigitBits)
+	equalBits := bits.TrailingZeros64(differing)
+	shift := max(equalBits, bits.Len64(uint64(most-least))-digitBits) & 63
+	digit := func(key int64) uint64 { return uint64(key-least) >> shift }
+
+	// Each counter is first the size of a bucket, then its start, and finally its end.
+	below := len(s.ends)
+	s.ends = append(s.ends, make([]int32, digit(most)+1)...)
+	ends := s.ends[below:]
+	for _, i := range order {
+		ends[digit(keys[i])]++
+	}
+	start := int32(0)
+	for d, size := range ends {
+		ends[d] = start
+		start += size
+	}
+	s.spare = append(s.spare[:0], order...)
+	for _, i := range s.spare {
+		d := digit(keys[i])
+		order[ends[d]] = i
+		ends[d]++
 	}
 
-	// Otherwise sort by every digit in which the times differ, the lowest first.
-	for shift := bits.TrailingZeros64(differing); shift < bits.Len64(differing); shift += digitBits {
-		s.pass(times, least, shift, digitBits)
+	start = 0
+	for _, end := range ends {
+		if end-start > 1 && shift > equalBits {
+			s.sortBy(order[start:end], keys)
+		}
+		start = end
 	}
-	return s.order
+	s.ends = s.ends[:below]
 }
 
-// pass reorders s.order with a stable counting sort by one digit of each time's distance from least.
-func (s *timeSorter) pass(times []int64, least int64, shift, digitBits int) {
-	starts := append(s.starts[:0], make([]int32, 1<<digitBits+1)...)
-	mask := uint64(1)<<digitBits - 1
-	digit := func(t int64) uint64 { return uint64(t-least) >> (shift & 63) & mask }
-
-	for _, t := range times {
-		starts[digit(t)+1]++
+func insertionSort(order []int32, keys []int64) {
+	for n, i := range order {
+		for ; n > 0 && keys[order[n-1]] > keys[i]; n-- {
+			order[n] = order[n-1]
+		}
+		order[n] = i
 	}
-	for d := 1; d < len(starts); d++ {
-		starts[d] += starts[d-1]
-	}
-
-	sorted := s.spare
-	for _, i := range s.order {
-		d := digit(times[i])
-		sorted[starts[d]] = i
-		starts[d]++
-	}
-
-	s.spare = s.order
-	s.order = sorted
-	s.starts = starts
 }

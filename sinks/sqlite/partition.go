@@ -12,9 +12,9 @@ import (
 	"signalbox/engine/column/codec"
 )
 
-// A partition holds all rows of a table within a time range, sorted by device and cut into chunks. The ranges of a
-// table do not overlap, and rows outside them are plain (ordinary SQLite rows), so a row's time says where it is
-// stored.
+// A partition holds the rows of a table within a span of places (see place.go), sorted by device and cut into chunks.
+// The spans of a table's partitions do not overlap, and each row is in at most one partition. Deltas have the same
+// format; see delta.go.
 //
 // Each column of a chunk is a blob of its own. A partition's directory lists its chunks with their statistics.
 const partitionTables = `
@@ -26,8 +26,10 @@ CREATE TABLE IF NOT EXISTS _signalbox_chunks (id INTEGER PRIMARY KEY, data BLOB 
 // From its high bits to its low bits, the ID of a blob consists of the partition's ID, the column's position plus one,
 // and the chunk's number. The directory has 0 in the last two parts.
 const (
-	chunkBits    = 20
-	positionBits = 12
+	chunkBits      = 20
+	positionBits   = 12
+	partitionShift = chunkBits + positionBits
+	maxPartitionID = 1<<(63-partitionShift) - 2 // the blobs of the next ID must fit too
 )
 
 // chunkSizes are the target sizes of chunks and partitions, in rows. Revisions may grow either to twice its size before
@@ -38,19 +40,37 @@ type chunkSizes struct {
 	// number of chunks, whatever the size of the fleet.
 	perDevice                  int
 	minPartition, maxPartition int
+	// maxBytes bounds partitions and merges of wide rows.
+	maxBytes int
+
+	fanIn int // how many deltas are merged at a time
+	// step is the effort after which a transaction of the background work ends, in rows.
+	step int
 }
 
-var defaultSizes = chunkSizes{chunk: 4096, perDevice: 120, minPartition: 1 << 14, maxPartition: 1 << 19}
+var defaultSizes = chunkSizes{chunk: 4096, perDevice: 120, minPartition: 1 << 14, maxPartition: 1 << 19,
+	maxBytes: 64 << 20, fanIn: 16, step: 1 << 17}
 
-// partition is a row of _signalbox_partitions.
+// partitionRows returns the target size of a partition with some number of devices.
+func (s chunkSizes) partitionRows(devices int) int {
+	return min(max(s.minPartition, s.perDevice*devices), s.maxPartition)
+}
+
+// partition is a row of _signalbox_partitions, or the part of a delta that has the same meaning.
 type partition struct {
-	id             int64
-	oldest, newest int64 // µs, inclusive
-	rows           int   // includes the rows that retention has hidden
-	trimmed        bool  // retention has raised oldest, which hides the rows before it
+	id int64
+	span
+	rows int // includes the rows that have expired
+	// If trimmed is set, the rows with a time before expiredBefore have expired, and readers skip them.
+	trimmed       bool
+	expiredBefore int64
 }
 
-func (p *partition) directoryID() int64 { return p.id << (chunkBits + positionBits) }
+func (p *partition) hasExpired(place int64) bool {
+	return p.trimmed && place >= firstTimed && place < p.expiredBefore
+}
+
+func (p *partition) directoryID() int64 { return p.id << partitionShift }
 
 func (p *partition) blobID(position, chunk int) int64 {
 	return p.directoryID() | int64(position+1)<<chunkBits | int64(chunk)
@@ -87,6 +107,7 @@ func (s *state) loadPartitions(db *sql.DB) error {
 	var name string
 	const all = `SELECT id, name, oldest, newest, rows, trimmed FROM _signalbox_partitions ORDER BY oldest`
 	err := eachRow(db, all, []any{&p.id, &name, &p.oldest, &p.newest, &p.rows, &p.trimmed}, func() error {
+		p.expiredBefore = p.oldest
 		if t := s.tables[strings.ToLower(name)]; t != nil {
 			t.partitions = append(t.partitions, p)
 		} else {
@@ -101,30 +122,40 @@ func (s *state) loadPartitions(db *sql.DB) error {
 	return err
 }
 
+// delete deletes a partition or a delta with its blobs.
 func (p *partition) delete(exec func(string, ...any) (sql.Result, error)) error {
-	next := partition{id: p.id + 1}
-	_, err := exec(`DELETE FROM _signalbox_chunks WHERE id >= ? AND id < ?`, p.directoryID(), next.directoryID())
-	if err == nil {
-		_, err = exec(`DELETE FROM _signalbox_partitions WHERE id = ?`, p.id)
-	}
+	_, err := exec(`DELETE FROM _signalbox_chunks WHERE id >= ?1 AND id < ?2;
+DELETE FROM _signalbox_partitions WHERE id = ?3; DELETE FROM _signalbox_deltas WHERE id = ?3`,
+		p.directoryID(), (p.id+1)<<partitionShift, p.id)
 	return err
 }
 
-// partitionAt returns the index of the first partition that ends at or after a time, and whether it holds that time.
-func (t *table) partitionAt(time int64) (i int, holds bool) {
-	i = sort.Search(len(t.partitions), func(i int) bool { return t.partitions[i].newest >= time })
-	return i, i < len(t.partitions) && t.partitions[i].oldest <= time
+// partitionAt returns the index of the first partition that ends at or after a place, and whether it holds that place.
+func (t *table) partitionAt(place int64) (i int, holds bool) {
+	i = sort.Search(len(t.partitions), func(i int) bool { return t.partitions[i].newest >= place })
+	return i, i < len(t.partitions) && t.partitions[i].oldest <= place
+}
+
+// partitionsIn returns the partitions that overlap a span.
+func (t *table) partitionsIn(s span) []partition {
+	first, _ := t.partitionAt(s.oldest)
+	rest := t.partitions[first:]
+	return rest[:sort.Search(len(rest), func(i int) bool { return !rest[i].overlaps(s) })]
 }
 
 func (t *table) dropPartition(tx *sql.Tx, p partition) error {
-	i, _ := t.partitionAt(p.newest)
+	i, _ := t.partitionAt(p.oldest)
 	t.partitions = slices.Delete(t.partitions, i, i+1)
 	return p.delete(tx.Exec)
 }
 
-// savePartition adds or updates a partition, in memory and in the database.
+// savePartition adds or updates a partition, in memory and in the database. It drops a partition without rows.
 func (t *table) savePartition(tx *sql.Tx, p partition) error {
-	if i, exists := t.partitionAt(p.newest); exists {
+	if p.rows == 0 {
+		return t.dropPartition(tx, p)
+	}
+
+	if i, exists := t.partitionAt(p.oldest); exists {
 		t.partitions[i] = p
 	} else {
 		t.partitions = slices.Insert(t.partitions, i, p)
@@ -139,14 +170,16 @@ func (t *table) savePartition(tx *sql.Tx, p partition) error {
 func (t *table) expirePartitions(tx *sql.Tx, before int64) (more bool, err error) {
 	const atOnce = 32
 	for range atOnce {
-		if len(t.partitions) == 0 || t.partitions[0].oldest >= before {
+		expiring := t.partitionsIn(span{firstTimed, before - 1})
+		if len(expiring) == 0 {
 			return false, nil
 		}
 
-		p := t.partitions[0]
+		p := expiring[0]
 		if p.newest >= before {
 			p.oldest = before
 			p.trimmed = true
+			p.expiredBefore = before
 			return false, t.savePartition(tx, p)
 		}
 		if err := t.dropPartition(tx, p); err != nil {
@@ -158,17 +191,29 @@ func (t *table) expirePartitions(tx *sql.Tx, before int64) (more bool, err error
 
 // chunkStore reads and writes the chunks of one table in one transaction.
 type chunkStore struct {
+	sink   *Sink // a reader may use only its sizes and work
 	tx     *sql.Tx
 	table  *table
 	schema *column.Schema
-	sizes  chunkSizes
-	work   *chunkWork
+
 	codec  columnCodec
+	sorter sorter
 	get    *sql.Stmt // reads a blob; prepared at its first use
+	put    *sql.Stmt // writes a blob; likewise
+	effort int       // the rows that were written, and a share of those that were searched
 }
 
 func (s *Sink) chunksOf(tx *sql.Tx, t *table) *chunkStore {
-	return &chunkStore{tx: tx, table: t, schema: t.schema(), sizes: s.sizes, work: &s.work}
+	return &chunkStore{sink: s, tx: tx, table: t, schema: t.schema()}
+}
+
+// marks returns a list by position in which some positions are set.
+func (c *chunkStore) marks(positions ...int) []bool {
+	used := make([]bool, len(c.schema.Fields))
+	for _, at := range positions {
+		used[at] = true
+	}
+	return used
 }
 
 // withBlob passes a blob to use, or nil if it does not exist. The bytes are valid only during the call. A checksum
@@ -181,7 +226,7 @@ func (c *chunkStore) withBlob(id int64, use func([]byte) error) (err error) {
 		}
 	}
 
-	c.work.blobsRead.Add(1)
+	c.sink.work.blobsRead.Add(1)
 	rows, err := c.get.Query(id)
 	if err != nil {
 		return err
@@ -239,10 +284,10 @@ func (c *chunkStore) readColumn(d *directory, k chunk, position int, into *colum
 	return c.withBlob(d.blobID(position, k.number), func(blob []byte) error { return c.codec.decode(blob, into, k.rows) })
 }
 
-// readChunk reads the rows of a chunk that retention has not hidden. It reads the used columns, which must include the
-// time, or all columns if used is nil.
+// readChunk reads the used columns of a chunk, or all columns if used is nil. It includes the rows that have expired.
 func (c *chunkStore) readChunk(d *directory, k chunk, used []bool) (*column.Batch, error) {
 	rows := newRows(c.schema, used, 0)
+	rows.Len = k.rows
 	for at, values := range rows.Cols {
 		if values == nil {
 			continue
@@ -251,42 +296,35 @@ func (c *chunkStore) readChunk(d *directory, k chunk, used []bool) (*column.Batc
 			return nil, err
 		}
 	}
-
-	rows.Len = k.rows
-	times := rows.Cols[c.schema.Time].I64
-	return filterRows(rows, func(i int) bool { return times[i] >= d.oldest }), nil
+	return rows, nil
 }
 
-// filterRows returns the rows that keep accepts. If it accepts all, the result is the batch itself.
-func filterRows(rows *column.Batch, keep func(i int) bool) *column.Batch {
-	kept := make([]int32, 0, rows.Len)
-	for i := range rows.Len {
-		if keep(i) {
-			kept = append(kept, int32(i))
-		}
-	}
-	if len(kept) == rows.Len {
-		return rows
-	}
-	return rows.Pick(kept)
-}
-
-// take removes a partition and returns its rows.
-func (c *chunkStore) take(p partition) (*column.Batch, error) {
+// appendPartition appends all rows of a partition or a delta to rows, without interning their strings.
+func (c *chunkStore) appendPartition(rows *column.Batch, p partition) error {
 	d, err := c.directory(p)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	all := newRows(c.schema, nil, p.rows)
-	for _, k := range d.chunks {
-		rows, err := c.readChunk(d, k, nil)
-		if err != nil {
-			return nil, err
+	buffer := column.New(column.Of(column.BigInt), 0)
+	for at, to := range rows.Cols {
+		*buffer = column.Column{Type: to.Type}
+		for _, k := range d.chunks {
+			if err := c.readColumn(d, k, at, buffer); err != nil {
+				return err
+			}
+			appendUninterned(to, buffer)
 		}
-		all.Extend(rows)
 	}
-	return all, c.table.dropPartition(c.tx, p)
+	rows.Len += p.rows
+	return nil
+}
+
+// storedBytes returns the size of a partition's blobs.
+func (c *chunkStore) storedBytes(p partition) (bytes int, err error) {
+	const query = `SELECT coalesce(sum(length(data)), 0) FROM _signalbox_chunks WHERE id >= ? AND id < ?`
+	err = c.tx.QueryRow(query, p.directoryID(), (p.id+1)<<partitionShift).Scan(&bytes)
+	return bytes, err
 }
 
 // checkChunks verifies the checksums of all blobs, which SQLite's own check does not see.

@@ -11,17 +11,17 @@ import (
 	"signalbox/sinks/row"
 )
 
+// This file reads plain rows. See migrate.go for when a table has them.
+
 // maxPartBytes bounds the strings of the plain rows that are read at once.
 const maxPartBytes = 64 << 20
 
-// plainQuery selects plain rows, which are those that are not compressed.
+// plainQuery selects plain rows, which are ordinary SQLite rows.
 type plainQuery struct {
-	used  []bool // the columns to read, by position; nil reads all
+	used  []bool // the columns to read, by position; both halves of the ID or neither
 	where string
 	args  []any
 	order string // empty if any order will do
-	// wholeTimes keeps the rows of one time in one part. The order must be by time.
-	wholeTimes bool
 }
 
 func (q *plainQuery) and(condition string, args ...any) {
@@ -32,74 +32,78 @@ func (q *plainQuery) and(condition string, args ...any) {
 // ownRows is an SQL condition that excludes rows which another program has inserted without a valid ID.
 var ownRows = fmt.Sprintf("typeof(%s) = 'blob' AND length(%[1]s) = %d", row.ID, len(engine.RowID{}))
 
-// text returns the statement, and the position of each column that it selects.
-func (q *plainQuery) text(s *column.Schema) (statement string, positions []int) {
+// text returns the statement for a table, and the position of each column that it selects.
+func (q *plainQuery) text(t *table) (statement string, positions []int) {
 	var list []string
-	for at := idLow; at < len(s.Fields); at++ {
-		if q.used == nil || q.used[at] {
-			list = append(list, quote(s.Fields[at].Name))
-			positions = append(positions, at)
+	for i, c := range t.columns {
+		if q.used[i+1] {
+			list = append(list, quote(c.Name))
+			positions = append(positions, i+1)
 		}
 	}
-	if list == nil {
-		list = []string{"NULL"}
-	}
 
-	statement = fmt.Sprintf("SELECT %s FROM %s WHERE %s AND %s", strings.Join(list, ", "), quote(s.Name), q.where, ownRows)
+	statement = fmt.Sprintf("SELECT %s FROM %s WHERE %s AND %s",
+		strings.Join(list, ", "), quote(t.plainName()), q.where, ownRows)
 	if q.order != "" {
 		statement += " ORDER BY " + q.order
 	}
 	return statement, positions
 }
 
-// readPlain passes the selected rows to use in parts, until use returns false. A part ends when full returns true for
-// it, or when its strings exceed maxPartBytes. The last part may be empty.
-func (t *table) readPlain(ctx context.Context, tx *sql.Tx, q plainQuery, full, use func(*column.Batch) bool) error {
-	schema := t.schema()
-	statement, positions := q.text(schema)
+// plainReader returns the rows of a query in parts. These double in size up to partRows, so a query with LIMIT reads
+// little more than it needs.
+type plainReader struct {
+	rows   *sql.Rows
+	schema *column.Schema
+	used   []bool
+	cells  []any // the current row, by position
+	into   []any // pointers to the cells that the query selects
+
+	revision int // the position of that column
+
+	limit int // the size of the next part
+	done  bool
+}
+
+// readPlain starts a query. The caller must close the rows of the reader.
+func (t *table) readPlain(ctx context.Context, tx *sql.Tx, q plainQuery, firstRows int) (*plainReader, error) {
+	statement, positions := q.text(t)
 	rows, err := tx.QueryContext(ctx, statement, q.args...)
 	if err != nil {
-		return err
-	}
-	defer rows.Close()
-
-	// Scan into cells by position. The first destination remains only for a query that selects no column.
-	cells := make([]any, len(schema.Fields))
-	into := []any{new(any)}
-	for i, at := range positions {
-		into = append(into[:i], &cells[at])
+		return nil, err
 	}
 
-	part := newRows(schema, q.used, 0)
-	bytes := 0
-	last := "" // time of the previous row, if q.wholeTimes is set
-	for rows.Next() {
-		if err := rows.Scan(into...); err != nil {
-			return err
+	r := &plainReader{rows: rows, schema: t.schema(), used: q.used, revision: t.position(row.Revision), limit: firstRows}
+	r.cells = make([]any, len(r.schema.Fields))
+	for _, at := range positions {
+		r.into = append(r.into, &r.cells[at])
+	}
+	return r, nil
+}
+
+// next returns the next part, which ends early if its strings exceed maxPartBytes. Only the last one may be empty.
+func (r *plainReader) next() (*column.Batch, error) {
+	part := newRows(r.schema, r.used, 0)
+	for bytes := 0; part.Len < r.limit && bytes <= maxPartBytes; {
+		if !r.rows.Next() {
+			r.done = true
+			return part, r.rows.Err()
+		}
+		if err := r.rows.Scan(r.into...); err != nil {
+			return nil, err
 		}
 
-		at := ""
-		if q.wholeTimes {
-			at, _ = cells[schema.Time].(string)
+		// A NULL revision would mark a deletion. It occurs if another program has dropped the column.
+		if r.revision >= 0 && r.cells[r.revision] == nil {
+			r.cells[r.revision] = int64(1)
 		}
-		mayEnd := part.Len > 0 && (at == "" || at != last)
-		if mayEnd && (bytes > maxPartBytes || full(part)) {
-			if !use(part) {
-				return nil
-			}
-			part = newRows(schema, q.used, part.Len)
-			bytes = 0
-		}
-
-		last = at
-		bytes += appendCells(part, cells)
+		bytes += appendCells(part, r.cells)
 	}
 
-	if err := rows.Err(); err != nil {
-		return err
+	if r.limit < partRows {
+		r.limit *= 2
 	}
-	use(part)
-	return nil
+	return part, nil
 }
 
 // appendCells appends a row of SQLite values, given by position with the whole ID at idLow. It returns the size of the
@@ -119,50 +123,5 @@ func appendCells(rows *column.Batch, cells []any) (bytes int) {
 	return bytes
 }
 
-// firstPlain returns the first part of readPlain.
-func (t *table) firstPlain(ctx context.Context, tx *sql.Tx, q plainQuery, full func(*column.Batch) bool) (
-	first *column.Batch, err error) {
-	err = t.readPlain(ctx, tx, q, full, func(part *column.Batch) bool {
-		first = part
-		return false
-	})
-	return first, err
-}
-
-// plainValue returns the value that SQLite stores for one cell of a stored row.
-func (t *table) plainValue(rows *column.Batch, position, i int) any {
-	c := rows.Cols[position]
-	if t.byTime && position == rows.Schema.Time && c.IsNull(i) {
-		return "" // a primary key is never NULL
-	}
-	return sqlValue(c.Type, c.Datum(i))
-}
-
 // placeholders returns n SQL parameters, separated by commas.
 func placeholders(n int) string { return strings.TrimPrefix(strings.Repeat(", ?", n), ", ") }
-
-// insertPlain writes stored rows as plain rows. They must have all columns.
-func (t *table) insertPlain(tx *sql.Tx, rows *column.Batch) error {
-	var names []string
-	for _, c := range t.columns {
-		names = append(names, c.Name)
-	}
-	insert, err := tx.Prepare(t.insertText(names, 1))
-	if err != nil {
-		return err
-	}
-	defer insert.Close()
-
-	var args []any
-	for i := range rows.Len {
-		id := idAt(rows, i)
-		args = append(args[:0], id[:])
-		for at := idLow + 1; at < len(rows.Cols); at++ {
-			args = append(args, t.plainValue(rows, at, i))
-		}
-		if _, err := insert.Exec(args...); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/engine/column"
 	"signalbox/engine/column/text"
 )
 
@@ -19,8 +18,8 @@ const maxPruneRows = 1 << 18
 // off or somebody set a wrong date.
 const maxJump = 24 * int64(time.Hour/time.Microsecond)
 
-// run is a span of time, in µs, in which this node wrote results without a pause longer than maxJump.
-type run struct{ began, ended int64 }
+// uptime is a span of time, in µs, in which this node wrote results without a pause longer than maxJump.
+type uptime struct{ began, ended int64 }
 
 // observeClock records the current time in s.runs, and reports whether that time can be trusted. If it cannot, no rows
 // expire.
@@ -30,12 +29,12 @@ type run struct{ began, ended int64 }
 // has run for only an hour with a date in 2030 and the clock returns to 2026, it discards that hour's run.
 func (s *state) observeClock(now int64) bool {
 	// Find the run that now belongs to, or start one.
-	next := slices.IndexFunc(s.runs, func(r run) bool { return r.began > now })
+	next := slices.IndexFunc(s.runs, func(r uptime) bool { return r.began > now })
 	if next < 0 {
 		next = len(s.runs)
 	}
 	if next == 0 || now-s.runs[next-1].ended > maxJump {
-		s.runs = slices.Insert(s.runs, next, run{now, now})
+		s.runs = slices.Insert(s.runs, next, uptime{now, now})
 		next++
 	}
 
@@ -75,7 +74,7 @@ func (s *state) loadRuns(db *sql.DB) error {
 
 	defer rows.Close()
 	for rows.Next() {
-		var r run
+		var r uptime
 		if err := rows.Scan(&r.began, &r.ended); err != nil {
 			return err
 		}
@@ -87,16 +86,23 @@ func (s *state) loadRuns(db *sql.DB) error {
 
 	// A database without recorded runs was written at least until the time of its newest row.
 	newest := int64(0)
-	for _, a := range s.expiringTables() {
+	queries := []string{"SELECT unixepoch(max(at)) FROM alerts_history", "SELECT unixepoch(max(since)) FROM alerts"}
+	for _, t := range s.tables {
+		newest = max(newest, min(t.stored().newest, lastTime))
+		if t.time != "" && t.plain != plainAbsent {
+			queries = append(queries, fmt.Sprintf("SELECT unixepoch(max(%s)) FROM %s", quote(t.time), quote(t.plainName())))
+		}
+	}
+	for _, query := range queries {
 		var at sql.NullInt64
-		if err := db.QueryRow(fmt.Sprintf("SELECT unixepoch(max(%s)) FROM %s", a.time, a.table)).Scan(&at); err != nil {
+		if err := db.QueryRow(query).Scan(&at); err != nil {
 			return err
 		}
 		newest = max(newest, at.Int64*1_000_000)
 	}
 
 	if newest > 0 {
-		s.runs = []run{{newest, newest}}
+		s.runs = []uptime{{newest, newest}}
 	}
 	return nil
 }
@@ -111,60 +117,64 @@ func (s *state) saveRuns(tx *sql.Tx) error {
 	return err
 }
 
-// expiringTable describes a table whose rows expire.
-type expiringTable struct {
-	table     string // as SQL, like the next three fields
-	key       string // the primary key
-	time      string // the column by which rows age
-	mayExpire string // a condition for the rows that may expire
-
-	retention time.Duration // 0 selects Options.Retention
-	results   *table        // nil for the tables of alerts
-}
-
-// expiringTables lists the tables of alerts, and the result tables that have a time column.
-func (s *state) expiringTables() []expiringTable {
-	out := []expiringTable{
-		{table: "alerts_history", key: "id, seq, historical, _index", time: "at", mayExpire: "true"},
-		{table: "alerts", key: "id", time: "since", mayExpire: "state IN ('resolved', 'inactive')"},
-	}
-	for _, t := range s.tables {
-		if t.time != "" {
-			out = append(out, expiringTable{table: quote(t.name), key: t.key(), time: quote(t.time), mayExpire: quote(t.time) + " > ''",
-				retention: t.retention, results: t})
+// expireAlerts deletes at most maxRows rows from each table of alerts, from before a time. It reports whether more may
+// be left.
+func expireAlerts(tx *sql.Tx, before int64, maxRows int) (more bool, err error) {
+	for _, remove := range []string{
+		`DELETE FROM alerts_history WHERE (id, seq, historical, _index) IN
+(SELECT id, seq, historical, _index FROM alerts_history WHERE at < ? ORDER BY at LIMIT ?)`,
+		`DELETE FROM alerts WHERE id IN
+(SELECT id FROM alerts WHERE since < ? AND state IN ('resolved', 'inactive') ORDER BY since LIMIT ?)`,
+	} {
+		result, err := tx.Exec(remove, text.Timestamp(before), maxRows)
+		if err != nil {
+			return false, fmt.Errorf("delete alerts older than %s: %w", text.Timestamp(before), err)
 		}
-	}
-	return out
-}
-
-// expire deletes at most maxRows plain rows, and some partitions, from before a time. It reports whether more may be
-// left.
-func (a *expiringTable) expire(tx *sql.Tx, before int64, maxRows int) (more bool, err error) {
-	prefix := ""
-	if t := a.results; t != nil {
-		// A row that stands for a period expires only once all of that period is older than the cutoff.
-		before -= t.period.Microseconds()
-		if err := noteIncomplete(tx, t.name, before); err != nil {
-			return false, err
-		}
-		// A window is stored as JSON, which sorts by its start.
-		if t.typeOf(t.time) == sqlTypes[column.Struct] {
-			prefix = `{"start":"`
-		}
-		more, err = t.expirePartitions(tx, before)
+		n, err := result.RowsAffected()
 		if err != nil {
 			return false, err
 		}
+		more = more || n >= int64(maxRows)
+	}
+	return more, nil
+}
+
+// expire deletes some partitions, and at most maxRows plain rows, from before a time. It hides such rows in the other
+// partitions and in deltas. It reports whether more may be left to delete.
+func (t *table) expire(tx *sql.Tx, before int64, maxRows int) (more bool, err error) {
+	// A row that stands for a period expires only once all of that period is older than the cutoff.
+	before -= t.period.Microseconds()
+	if err := cmp.Or(noteIncomplete(tx, t.name, before), t.expireDeltas(tx, before)); err != nil {
+		return false, err
+	}
+	more, err = t.expirePartitions(tx, before)
+	if err != nil || t.plain == plainAbsent {
+		return more, err
 	}
 
-	limit := text.Timestamp(before)
-	const remove = "DELETE FROM %s WHERE (%s) IN (SELECT %[2]s FROM %[1]s WHERE %[3]s < ? AND %[4]s ORDER BY %[3]s LIMIT ?)"
-	result, err := tx.Exec(fmt.Sprintf(remove, a.table, a.key, a.time, a.mayExpire), prefix+limit, maxRows)
+	deleted, err := t.deletePlainBefore(tx, before, maxRows)
 	if err != nil {
-		return false, fmt.Errorf("delete rows older than %s: %w", limit, err)
+		return false, fmt.Errorf("delete rows of %s older than %s: %w", t.name, text.Timestamp(before), err)
 	}
-	n, err := result.RowsAffected()
-	return more || n >= int64(maxRows), err
+	return more || deleted >= maxRows, nil
+}
+
+// expireAll applies the retention to the alerts, and to each table that has a time column.
+func (s *Sink) expireAll(tx *sql.Tx, now int64) (more bool, err error) {
+	if s.opt.Retention > 0 {
+		more, err = expireAlerts(tx, s.state.expiryCutoff(now, s.opt.Retention), s.pruneLimit)
+	}
+
+	for _, t := range s.state.tables {
+		retention := cmp.Or(t.retention, s.opt.Retention)
+		if err != nil || t.time == "" || retention <= 0 {
+			continue
+		}
+		var left bool
+		left, err = t.expire(tx, s.state.expiryCutoff(now, retention), s.pruneLimit)
+		more = more || left
+	}
+	return more, err
 }
 
 // prune deletes a bounded number of rows that are older than the retention. It uses the earlier of the log time,
@@ -180,20 +190,14 @@ func (s *Sink) prune(tx *sql.Tx, logTime int64) error {
 
 	rowsLeft := false
 	if s.state.observeClock(now) {
-		for _, a := range s.state.expiringTables() {
-			retention := cmp.Or(a.retention, s.opt.Retention)
-			if retention <= 0 {
-				continue
-			}
-			more, err := a.expire(tx, s.state.expiryCutoff(now, retention), s.pruneLimit)
-			if err != nil {
-				return err
-			}
-			rowsLeft = rowsLeft || more
+		var err error
+		if rowsLeft, err = s.expireAll(tx, now); err != nil {
+			return err
 		}
+
 		// Forget the runs that no cutoff can reach any more.
 		oldest := s.state.expiryCutoff(now, longest)
-		s.state.runs = slices.DeleteFunc(s.state.runs, func(r run) bool { return r.ended < oldest })
+		s.state.runs = slices.DeleteFunc(s.state.runs, func(r uptime) bool { return r.ended < oldest })
 	}
 
 	if err := s.state.saveRuns(tx); err != nil {

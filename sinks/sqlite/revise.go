@@ -1,157 +1,335 @@
 package sqlite
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 	"sort"
 
+	"signalbox/engine/batch"
 	"signalbox/engine/column"
 )
 
-// This file updates and deletes rows that are already compressed. For partitions and their chunks see partition.go, and
-// for stored rows see values.go.
+// This file applies changes to the partitions of a table, in two steps. revisePartitions updates the partitions that
+// exist, and addPartitions stores the rows that lie outside them. Repeating the first step changes nothing.
 
-// revisions collects the changes to the compressed rows of a table, so that a transaction rewrites each chunk once.
-type revisions struct {
-	*chunkStore
-	rows        *column.Batch // the changes, as stored rows
-	deleted     []bool        // which of them are deletions
-	byPartition map[int][]int // indexes into rows, keyed by the index in table.partitions
-}
+// searchShare is how many rows can be searched for their IDs with the effort of writing one.
+const searchShare = 32
 
-func newRevisions(c *chunkStore) *revisions {
-	return &revisions{chunkStore: c, rows: newRows(c.schema, nil, 0), byPartition: map[int][]int{}}
-}
-
-// addLast assigns the change that was just appended to r.rows to the partitions with indexes from first to last.
-func (r *revisions) addLast(deleted bool, first, last int) {
-	for i := first; i <= last; i++ {
-		r.byPartition[i] = append(r.byPartition[i], r.rows.Len-1)
+// revisePartitions removes the changed rows from the partitions that end at or after a place, and adds the new
+// revisions that fall into their spans. Once the effort exceeds a budget, it returns the place at which to continue.
+func (c *chunkStore) revisePartitions(changes *changeSet, from int64, budget int) (next int64, done bool, err error) {
+	if len(c.table.partitions) == 0 {
+		return 0, true, nil
 	}
-	r.deleted = append(r.deleted, deleted)
-}
 
-// flush writes the changes. It must be called only once.
-func (r *revisions) flush() error {
-	// Go backwards, because dropping or splitting a partition shifts the indexes of the later ones.
-	for _, i := range slices.Backward(slices.Sorted(maps.Keys(r.byPartition))) {
-		if err := r.revise(r.table.partitions[i], r.byPartition[i]); err != nil {
-			return err
+	reach := changes.spanOf(changes.order)
+	var moved *keySet
+	if changes.moves {
+		reach = everywhere
+		moved = c.keysOf(changes, changes.order)
+	}
+
+	// The list is a copy, because partitions may be dropped or split.
+	for _, p := range slices.Clone(c.table.partitionsIn(reach.intersect(span{from, lastPlace}))) {
+		if c.effort > budget {
+			return p.oldest, false, nil
 		}
-	}
-	return nil
-}
 
-// identity is the primary key of a row.
-type identity struct{ high, low, time int64 }
-
-func (r *revisions) identify(rows *column.Batch, i int) identity {
-	id := identity{high: rows.Cols[idHigh].I64[i], low: rows.Cols[idLow].I64[i]}
-	if r.table.byTime {
-		id.time = rows.Cols[r.schema.Time].I64[i]
-	}
-	return id
-}
-
-// revise applies changes, given as indexes into r.rows, to one partition. It rewrites only the chunks that they affect.
-func (r *revisions) revise(p partition, changes []int) error {
-	d, err := r.directory(p)
-	if err != nil {
-		return err
-	}
-	stats, err := r.statistics(d, nil)
-	if err != nil {
-		return err
-	}
-
-	// Only the last change of each row counts.
-	last := map[identity]int{}
-	for _, i := range changes {
-		last[r.identify(r.rows, i)] = i
-	}
-	added, likely := r.assignChunks(d, stats, last)
-	holds, err := r.locate(d, last, likely)
-	if err != nil || (len(added) == 0 && len(holds) == 0) {
-		return err
-	}
-
-	w := r.newPartitionWriter(d)
-	for k, old := range d.chunks {
-		if !holds[k] && added[k] == nil {
-			w.keep(old, stats.Slice(statRows*k, statRows*(k+1)))
+		r := revision{changes: changes, own: within(changes.order, changes.places, p.span)}
+		switch {
+		case changes.moves && c.table.mayMoveFrom(p.span):
+			r.replaced = moved
+			r.searched = everywhere
+		case len(r.own) > 0:
+			r.replaced = c.keysOf(changes, r.own)
+			r.searched = changes.spanOf(r.own)
+		default:
 			continue
 		}
-
-		was, err := r.readChunk(d, old, nil)
-		if err != nil {
-			return err
+		if err := c.revise(p, r); err != nil {
+			return 0, false, err
 		}
-		rows := newRows(r.schema, nil, was.Len+len(added[k]))
-		rows.Extend(filterRows(was, func(i int) bool {
-			_, changed := last[r.identify(was, i)]
-			return !changed
-		}))
-		rows.Extend(r.rows.Pick(added[k]))
-		w.remove(old)
-		w.add(rows)
 	}
-	if err := w.commit(); err != nil {
+	return 0, true, nil
+}
+
+func (c *chunkStore) keysOf(changes *changeSet, order []int32) *keySet {
+	keys := newKeySet(len(order))
+	for _, i := range order {
+		keys.add(c.table.identify(changes.rows, changes.places, i), 1)
+	}
+	return keys
+}
+
+// revision describes the changes to one partition.
+type revision struct {
+	changes  *changeSet
+	own      []int32 // the changes that fall into its span
+	replaced *keySet // the rows to remove; nil if there are none
+	searched span    // where those may be
+}
+
+// revise changes one partition. It rewrites only the chunks that gain or lose rows.
+func (c *chunkStore) revise(p partition, r revision) error {
+	d, err := c.directory(p)
+	if err != nil {
+		return err
+	}
+	stats, err := c.statistics(d, nil)
+	if err != nil {
 		return err
 	}
 
-	// Split a partition that has grown too large. Rows that share one time cannot be split.
-	if w.next.rows > 2*r.sizes.maxPartition && p.oldest < p.newest {
-		return r.repartition(w.next.partition)
+	added, likely := assignChunks(d, stats, r)
+	stale, err := c.locate(d, stats, r, likely)
+	if err != nil || (len(added) == 0 && len(stale) == 0) {
+		return err
 	}
-	return nil
+
+	w := c.newPartitionWriter(d)
+	for k, old := range d.chunks {
+		if !stale[k] && added[k] == nil {
+			w.keep(old, stats, k)
+		} else if err := w.rewrite(d, old, r, added[k]); err != nil {
+			return err
+		}
+	}
+	p, err = w.finish()
+	if err := cmp.Or(err, c.table.savePartition(c.tx, p)); err != nil {
+		return err
+	}
+
+	// Split a partition that has grown too large. Rows that share one place cannot be split.
+	bytes, err := c.storedBytes(p)
+	tooLarge := p.rows > 2*c.sink.sizes.maxPartition || bytes > 2*c.sink.sizes.maxBytes
+	if err == nil && tooLarge && p.oldest < p.newest {
+		return c.repartition(p, nil)
+	}
+	return err
 }
 
 // assignChunks finds the chunk into which each change sorts. It returns the rows to add to each chunk, and the set of
 // chunks into which any change sorts, including deletions. Chunks are identified by their index in d.chunks.
-func (r *revisions) assignChunks(d *directory, stats *column.Batch, changes map[identity]int) (
-	added map[int][]int32, chunks map[int]bool) {
+func assignChunks(d *directory, stats *column.Batch, r revision) (added map[int][]int32, chunks map[int]bool) {
 	added = map[int][]int32{}
 	chunks = map[int]bool{}
-	for _, i := range changes {
+	for _, i := range r.own {
 		// A row belongs to the chunk before the first one that begins after it, or else to the last chunk.
 		k := sort.Search(len(d.chunks)-1, func(k int) bool {
-			return compareRows(r.rows, i, stats, statRows*(k+1)+statFirst, d.order) < 0
+			return compareRows(r.changes.rows, int(i), stats, statRows*(k+1)+statFirst, d.order) < 0
 		})
 		chunks[k] = true
-		if !r.deleted[i] {
-			added[k] = append(added[k], int32(i))
+		if !r.changes.isDeletion(i) {
+			added[k] = append(added[k], i)
 		}
 	}
 	return added, chunks
 }
 
-// locate finds the chunks that hold earlier versions of the changed rows. It searches the likely chunks first, which is
-// nearly always enough. It may need the others because a deletion need not name its device, and an edited query may
-// give a row another device.
-func (r *revisions) locate(d *directory, changes map[identity]int, likely map[int]bool) (map[int]bool, error) {
-	used := make([]bool, len(r.schema.Fields))
-	for _, at := range []int{idHigh, idLow, r.schema.Time} {
-		used[at] = true
+// locate finds the chunks that hold replaced rows. It searches the likely chunks first, which is enough for revisions.
+// It needs the others to be sure that a row is new, because a deletion need not name its device, and an edited query
+// may give a row another device.
+func (c *chunkStore) locate(d *directory, stats *column.Batch, r revision, likely map[int]bool) (map[int]bool, error) {
+	if r.replaced == nil {
+		return nil, nil
 	}
 
-	holds := map[int]bool{}
-	missing := len(changes)
+	used := c.marks(idHigh, idLow)
+	if c.table.byTime {
+		used = c.marks(append(c.table.placePositions(d.span), idHigh, idLow)...)
+	}
+
+	stale := map[int]bool{}
+	missing := len(r.replaced.ranks)
+	var selected []int32
 	for _, wantLikely := range []bool{true, false} {
 		for k, old := range d.chunks {
-			if likely[k] != wantLikely || missing == 0 {
+			if likely[k] != wantLikely || missing == 0 || !c.chunkSpan(d, stats, k).overlaps(r.searched) {
 				continue
 			}
-			rows, err := r.readChunk(d, old, used)
+			rows, err := c.readChunk(d, old, used)
 			if err != nil {
 				return nil, err
 			}
-			for i := range rows.Len {
-				if _, changed := changes[r.identify(rows, i)]; changed {
-					holds[k] = true
-					missing--
-				}
+			c.effort += old.rows / searchShare
+
+			var places []int64
+			if c.table.byTime {
+				places = c.table.places(rows)
+			}
+			selected = r.replaced.unchanged(c.table, rows, places, batch.AppendOrdinals(selected[:0], old.rows), 0)
+			if found := old.rows - len(selected); found > 0 {
+				stale[k] = true
+				missing -= found
 			}
 		}
 	}
-	return holds, nil
+	return stale, nil
+}
+
+// chunkSpan returns a span that has all rows of chunk k. stats needs the time column.
+func (c *chunkStore) chunkSpan(d *directory, stats *column.Batch, k int) span {
+	if c.schema.Time < 0 || !d.isTimed() {
+		return d.span
+	}
+	times := stats.Cols[c.schema.Time].I64
+	return span{max(times[statRows*k+statMin], firstTimed), max(times[statRows*k+statMax], firstTimed)}
+}
+
+// rewrite replaces a chunk by one with some added changes, and without the rows that are replaced or have expired.
+func (w *partitionWriter) rewrite(d *directory, k chunk, r revision, added []int32) error {
+	old, err := w.readChunk(d, k, nil)
+	if err != nil {
+		return err
+	}
+	w.table.convert(old)
+
+	places := w.table.places(old)
+	order := slices.DeleteFunc(batch.AppendOrdinals(nil, old.Len), func(i int32) bool { return d.hasExpired(places[i]) })
+	if r.replaced != nil {
+		order = r.replaced.unchanged(w.table, old, places, order, 0)
+	}
+
+	rows := old
+	if len(added) > 0 {
+		rows = newRows(w.schema, nil, old.Len+len(added))
+		appendRows(rows, old)
+		appendRows(rows, r.changes.rows.Pick(added))
+		for i := old.Len; i < rows.Len; i++ {
+			order = append(order, int32(i))
+		}
+		w.sorter.sort(order, sortKeys(rows, d.order)...)
+	}
+
+	if err := w.remove(k); err != nil {
+		return err
+	}
+	return w.add(rows, order)
+}
+
+// extension says whether new rows may join the partition before them. That partition then also spans the places in
+// between, so no row that is still to be stored may lie there.
+type extension bool
+
+const (
+	mayExtend   extension = true
+	noExtension extension = false
+)
+
+// addPartitions stores those of some changes that are no deletions, and that no partition holds.
+func (c *chunkStore) addPartitions(changes *changeSet, order []int32, extend extension) error {
+	order = slices.DeleteFunc(slices.Clone(order), func(i int32) bool {
+		_, held := c.table.partitionAt(changes.places[i])
+		return held || changes.isDeletion(i)
+	})
+	if len(order) == 0 {
+		return nil
+	}
+
+	target := max(1, min(c.sink.sizes.partitionRows(changes.devices().count), c.sink.sizes.maxBytes/bytesPerRow(changes.rows)))
+	for len(order) > 0 {
+		// Cut the rows that fit one span into partitions of equal size, so that no small one is left over.
+		fitting := within(order, changes.places, c.roomFrom(changes.places[order[0]]))
+		next := fitting[:wholePlaces(fitting, changes.places, len(fitting)/max(1, len(fitting)/target))]
+		order = order[len(next):]
+
+		if extend == mayExtend {
+			extended, err := c.extendPrevious(changes, next, target)
+			if err != nil {
+				return err
+			}
+			if extended {
+				continue
+			}
+		}
+
+		p, err := c.create(changes, next)
+		if err != nil {
+			return err
+		}
+		if err := c.table.savePartition(c.tx, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// longestPartition returns the maximum time span of a partition, in µs, or 0 if there is none. Expired rows are only
+// hidden until their whole partition has expired, so this limits them to an eighth of the retention.
+func (c *chunkStore) longestPartition() int64 {
+	return max(0, cmp.Or(c.table.retention, c.sink.opt.Retention).Microseconds()/8)
+}
+
+// longestFrom returns the longest span that a partition may have if it begins at a place. Rows without a time never
+// share a partition with others, because they do not expire.
+func (c *chunkStore) longestFrom(place int64) span {
+	longest := c.longestPartition()
+	switch {
+	case place < firstTimed:
+		return span{place, firstTimed - 1}
+	case longest > 0 && place <= lastPlace-longest:
+		return span{place, place + longest}
+	}
+	return span{place, lastPlace}
+}
+
+// roomFrom returns the longest span for a new partition that begins at a place, which no partition holds.
+func (c *chunkStore) roomFrom(place int64) span {
+	room := c.longestFrom(place)
+	if next, _ := c.table.partitionAt(place); next < len(c.table.partitions) {
+		room.newest = min(room.newest, c.table.partitions[next].oldest-1)
+	}
+	return room
+}
+
+// A partition is small if it has less than 1/smallShare of its target size.
+const smallShare = 4
+
+// extendPrevious adds new rows to the partition before them, if that avoids a small partition.
+func (c *chunkStore) extendPrevious(changes *changeSet, order []int32, target int) (extended bool, err error) {
+	added := changes.spanOf(order)
+	next, _ := c.table.partitionAt(added.oldest)
+	if next == 0 {
+		return false, nil
+	}
+	p := c.table.partitions[next-1]
+
+	// A small partition at the end grows later, but one between two others would not.
+	fillsGap := next < len(c.table.partitions) && len(order) < c.sink.sizes.chunk
+	bothSmall := p.rows < target/smallShare && len(order) < target/smallShare
+	if !(fillsGap || bothSmall) || !c.longestFrom(p.oldest).covers(added) {
+		return false, nil
+	}
+	if bytes, err := c.storedBytes(p); err != nil || bytes > c.sink.sizes.maxBytes {
+		return false, err
+	}
+
+	p.newest = added.newest
+	return true, c.revise(p, revision{changes: changes, own: order})
+}
+
+// take drops a partition, and returns its rows, including those that have expired.
+func (c *chunkStore) take(p partition) (*changeSet, error) {
+	rows := newRows(c.schema, nil, p.rows)
+	if err := c.appendPartition(rows, p); err != nil {
+		return nil, err
+	}
+	return c.table.newChangeSet(rows), c.table.dropPartition(c.tx, p)
+}
+
+// rowTest selects stored rows.
+type rowTest func(rows *column.Batch, i int) bool
+
+// repartition replaces a partition by partitions of the usual size, without the rows that have expired. If unwanted is
+// not nil, it also leaves out the rows that this selects.
+func (c *chunkStore) repartition(p partition, unwanted rowTest) error {
+	all, err := c.take(p)
+	if err != nil {
+		return err
+	}
+
+	kept := slices.DeleteFunc(slices.Clone(all.order), func(i int32) bool {
+		return p.hasExpired(all.places[i]) || (unwanted != nil && unwanted(all.rows, int(i)))
+	})
+	return c.addPartitions(all, kept, noExtension)
 }

@@ -1,7 +1,6 @@
 package sqlite
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -16,11 +15,10 @@ import (
 )
 
 // This file reads the stored rows of a table for a query, which is called the reader. What the reader gets is the
-// answer. The rows come from two places, which are merged in order of time: plain rows, which SQLite reads, and
-// partitions of compressed rows (see partition.go), which scanchunks.go reads.
+// answer. The rows come from partitions and deltas (scanchunks.go, scandeltas.go) and from plain rows that have not
+// been migrated (scanplain.go). scanorder.go brings them into one order.
 
-// Rows are passed to the reader in parts that double in size from firstPart to partRows. A query with LIMIT therefore
-// reads little more than it needs.
+// These are the sizes of the parts in which rows are read and passed on.
 const (
 	firstPart = 1 << 7
 	partRows  = 1 << 12
@@ -28,7 +26,7 @@ const (
 
 var errEnough = errors.New("the reader wants no more rows")
 
-// scan answers one engine.Past from the plain rows and partitions of a table. An ordinal is the index of a column in
+// scan answers one engine.Past from the stored rows of a table. An ordinal is the index of a column in
 // the answer, and a position is its index in stored rows; see values.go.
 type scan struct {
 	*chunkStore
@@ -42,22 +40,36 @@ type scan struct {
 	extra   []int  // positions of BIGINT columns that are appended to the answer
 	wanted  []bool // by position: the columns needed for the answer
 
-	filters  []batch.Range // their columns are positions
-	top      *batch.Top    // its columns are positions; may be nil
-	from, to int64         // bounds of the table's time column, µs, inclusive
+	filters []batch.Range // their columns are positions
+	top     *batch.Top    // its columns are positions; may be nil
+	span                  // the places of the rows that may pass the filters
 
-	pending []partition      // the partitions that are still to be read, in order
+	readsPlain, readsColumns bool
+
+	pending []source // in order, once eachStretch has begun
+	readers []*plainReader
+	overlay overlay
 	inner   map[chunkID]bool // chunks to skip; see skipInnerChunks
 
 	buffers     chunkBuffers
 	interrupted error // the last result of request.Interrupt
 }
 
+// scanAll returns a scan of all stored rows and columns, without a reader.
+func scanAll(chunks *chunkStore) *scan {
+	t := chunks.table
+	return &scan{chunkStore: chunks, edited: t, span: everywhere, wanted: slices.Repeat([]bool{true}, len(t.columns)+1),
+		readsPlain: t.hasUnmovedRows(), readsColumns: true}
+}
+
 // newScan plans a scan. It reports false if the stored table has an older definition that does not fit the request, and
 // is about to be set aside.
 func newScan(p engine.Past, chunks *chunkStore) (*scan, bool) {
 	t := chunks.table.edited(p.Edits)
-	s := &scan{chunkStore: chunks, request: p, edited: t, wanted: make([]bool, len(t.columns)+1)}
+	s := scanAll(chunks)
+	s.request = p
+	s.edited = t
+	s.wanted = make([]bool, len(t.columns)+1)
 	s.except = newIDSet(p.Except)
 	s.wanted[idHigh] = !p.Lean
 	s.wanted[idLow] = !p.Lean
@@ -92,7 +104,7 @@ func newScan(p engine.Past, chunks *chunkStore) (*scan, bool) {
 	if p.Before != 0 {
 		s.filters = append(s.filters, between(t.position(row.Index), column.BigInt, math.MinInt64, int64(p.Before-1)))
 	}
-	s.selectPartitions()
+	s.narrowSpan()
 	return s, true
 }
 
@@ -123,7 +135,9 @@ func (s *scan) addFilters(ordinal, position int) {
 	p := &s.request
 	f := s.request.Schema.Fields[ordinal]
 	if f.Name == p.Time && (p.From != math.MinInt64 || p.To != math.MaxInt64) {
-		s.filters = append(s.filters, between(position, column.Timestamp, p.From, p.To))
+		times := between(position, column.Timestamp, p.From, p.To)
+		times.Nulls = p.From == math.MinInt64 // rows without a time come before all others
+		s.filters = append(s.filters, times)
 	}
 	for _, r := range p.Ranges {
 		if r.Column == ordinal {
@@ -139,168 +153,68 @@ func (s *scan) addFilters(ordinal, position int) {
 	}
 }
 
-// selectPartitions derives the time range from the filters, and lists the partitions that overlap it.
-func (s *scan) selectPartitions() {
-	s.from = math.MinInt64
-	s.to = math.MaxInt64
+// narrowSpan derives the span from the filters on the time.
+func (s *scan) narrowSpan() {
 	for _, f := range s.filters {
-		if f.Column == s.schema.Time && !f.Nulls {
-			lo, hi := f.Hull()
-			s.from = max(s.from, lo)
-			s.to = min(s.to, hi)
+		if f.Column != s.schema.Time {
+			continue
 		}
-	}
 
-	for _, p := range s.table.partitions {
-		if p.newest >= s.from && p.oldest <= s.to {
-			s.pending = append(s.pending, p)
+		lo, hi := f.Hull()
+		times := span{max(lo, firstTimed), max(hi, firstTimed)}
+		if f.Nulls {
+			times.oldest = firstPlace
 		}
-	}
-	if s.request.Backwards {
-		slices.Reverse(s.pending)
+		s.span = s.intersect(times)
 	}
 }
 
-// run reads the plain rows in time order, and reads each partition when the plain rows reach its time range.
-func (s *scan) run(ctx context.Context) (err error) {
-	if err := s.skipInnerChunks(); err != nil {
+// open lists the sources that overlap the span, and finds out which of their rows are hidden.
+func (s *scan) open(ctx context.Context) error {
+	if err := s.openPlain(ctx); err != nil || !s.readsColumns {
 		return err
 	}
 
-	q := s.plainQuery()
-	size := firstPart
-	full := func(part *column.Batch) bool { return part.Len >= size }
-	failed := s.table.readPlain(ctx, s.tx, q, full, func(part *column.Batch) bool {
-		size = min(2*size, partRows)
-		err = s.usePlain(part, q.wholeTimes)
-		return err == nil
-	})
-	err = cmp.Or(err, failed)
-	for err == nil && len(s.pending) > 0 {
-		err = s.nextPartition()
+	for _, p := range s.table.partitionsIn(s.span) {
+		s.pending = append(s.pending, source{partition: p})
 	}
-	return err
+	for i, d := range s.table.deltas {
+		if d.overlaps(s.span) {
+			s.pending = append(s.pending, source{partition: d.partition, rank: i + 1, deletes: d.deletes})
+		}
+	}
+	return s.loadOverlay()
+}
+
+// run gives all selected rows to the reader.
+func (s *scan) run(ctx context.Context) error {
+	defer s.close()
+	if err := s.open(ctx); err != nil {
+		return err
+	}
+	if !s.ordered() {
+		if err := s.countChunks(); err != nil {
+			return err
+		}
+	} else if err := s.skipInnerChunks(); err != nil {
+		return err
+	}
+
+	if s.request.Backwards {
+		if err := s.eachStretch(s.emitStretch); err != nil {
+			return err
+		}
+		return s.emitTimeless(ctx)
+	}
+
+	if err := s.emitTimeless(ctx); err != nil {
+		return err
+	}
+	return s.eachStretch(s.emitStretch)
 }
 
 // ordered reports whether the order of rows matters. It does not if the reader only counts them.
 func (s *scan) ordered() bool { return slices.Contains(s.wanted, true) }
-
-// plainQuery builds the query for the plain rows of the scan.
-func (s *scan) plainQuery() plainQuery {
-	q := plainQuery{used: slices.Clone(s.wanted), where: "true"}
-	// Excluding rows needs their IDs, and the two halves of an ID are always read together.
-	q.used[idHigh] = q.used[idHigh] || len(s.request.Except) > 0
-	q.used[idLow] = q.used[idHigh]
-
-	if s.from != math.MinInt64 || s.to != math.MaxInt64 {
-		s.addCondition(&q, between(s.schema.Time, column.Timestamp, s.from, s.to))
-	}
-	for _, f := range s.filters {
-		if f.Column != s.schema.Time && !f.Nulls {
-			s.addCondition(&q, f)
-		}
-	}
-
-	// Sort by the reader's time column. If there are partitions to merge with, it has to be the table's time column.
-	by := s.schema.Time
-	if i := s.request.Schema.Ordinal(s.request.Time); i >= 0 && s.sources[i] >= 0 && len(s.table.partitions) == 0 {
-		by = s.sources[i]
-	}
-	if by < 0 || by >= len(s.schema.Fields) || !s.ordered() {
-		return q
-	}
-
-	q.order = quote(s.schema.Fields[by].Name)
-	if s.request.Backwards {
-		q.order += " DESC"
-	}
-	q.wholeTimes = by == s.schema.Time
-	for _, at := range append(s.table.devicePositions(), by) {
-		q.used[at] = true
-	}
-	return q
-}
-
-// addCondition lets SQLite apply a filter, as far as SQLite compares values in the same way as the engine. A filter on
-// numbers or times is widened to its hull, the one range that covers all its intervals. A filter on strings is applied
-// only if it lists single values.
-func (s *scan) addCondition(q *plainQuery, f batch.Range) {
-	field := s.schema.Fields[f.Column]
-	switch field.Type.Kind {
-	case column.Timestamp:
-		if lo, hi := f.Hull(); f.Column == s.schema.Time || field.Name == s.request.Time {
-			q.and(quote(field.Name)+" BETWEEN ? AND ?", timeBound(lo, ""), timeBound(hi, "~"))
-		}
-	case column.BigInt:
-		lo, hi := f.Hull()
-		q.and(quote(field.Name)+" BETWEEN ? AND ?", lo, hi)
-	case column.String:
-		var values []any
-		for _, x := range f.Intervals {
-			if x.Lo.Null || x.Hi.Null || x.Lo.S != x.Hi.S {
-				return
-			}
-			values = append(values, x.Lo.S)
-		}
-		q.and(quote(field.Name)+" IN ("+placeholders(len(values))+")", values...)
-	}
-}
-
-// usePlain emits plain rows. If they are in time order, it emits the partitions that lie between them in their places.
-func (s *scan) usePlain(rows *column.Batch, byTime bool) error {
-	if len(s.request.Except) > 0 {
-		rows = rows.Pick(s.except.without(rows, batch.AppendOrdinals(nil, rows.Len)))
-	}
-	if !byTime {
-		return s.emit(rows)
-	}
-
-	times, order := rows.Cols[s.schema.Time], s.sortTies(rows)
-	// beyondNext reports whether a row comes after the next partition, in the direction of the scan.
-	beyondNext := func(i int32) bool {
-		at := times.I64[i]
-		// NULL and the years after 9999 sort first in SQLite.
-		later := !times.IsNull(int(i)) && at <= lastTime && at > s.pending[0].newest
-		return later != s.request.Backwards
-	}
-
-	for len(s.pending) > 0 {
-		n := slices.IndexFunc(order, beyondNext)
-		if n < 0 {
-			break
-		}
-		if err := s.emit(rows.Pick(order[:n])); err != nil {
-			return err
-		}
-		if err := s.nextPartition(); err != nil {
-			return err
-		}
-		order = order[n:]
-	}
-	return s.emit(rows.Pick(order))
-}
-
-// sortTies returns the order of plain rows with those of equal time sorted by device. SQLite returns them by ID.
-func (s *scan) sortTies(rows *column.Batch) []int32 {
-	times, device := rows.Cols[s.schema.Time], s.table.devicePositions()
-	direction := 1
-	if s.request.Backwards {
-		direction = -1
-	}
-
-	order := batch.AppendOrdinals(nil, rows.Len)
-	for rest := order; len(rest) > 0 && device != nil; {
-		n := wholeTimes(times.I64, rest, 1)
-		// Rows without a time stay as they are, because they may be spread over several parts.
-		if !times.IsNull(int(rest[0])) {
-			slices.SortFunc(rest[:n], func(i, j int32) int {
-				return cmp.Or(direction*compareRows(rows, int(i), rows, int(j), device), int(i-j))
-			})
-		}
-		rest = rest[n:]
-	}
-	return order
-}
 
 func (s *scan) checkInterrupt() error {
 	if s.request.Interrupt != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // A query with batch.Ends needs only the first and the last row of each device. Partitions are in order of time, and
-// their chunks by device and time, so these rows are in the first and the last chunk that has the device.
+// their chunks by device and time, so these rows are in the first and the last chunk that has the device, or in a delta.
 
 // chunkID identifies a chunk of a table.
 type chunkID struct {
@@ -43,8 +43,8 @@ func (s *scan) skipInnerChunks() error {
 
 	s.inner = map[chunkID]bool{}
 	found := deviceChunks{devices: column.NewDict()}
-	for _, p := range s.pending {
-		if err := s.listDevices(p, device[0], &found); err != nil {
+	for _, p := range s.table.partitionsIn(s.span) {
+		if err := s.listDevices(&source{partition: p}, device[0], &found); err != nil {
 			return err
 		}
 		if err := s.checkInterrupt(); err != nil {
@@ -60,9 +60,12 @@ func (s *scan) skipInnerChunks() error {
 // listDevices adds the devices of a partition's chunks to found, and provisionally marks these chunks as inner. It
 // leaves out the chunks whose dictionary does not tell which devices have selected rows, so those chunks are always
 // read.
-func (s *scan) listDevices(p partition, device int, found *deviceChunks) error {
+func (s *scan) listDevices(p *source, device int, found *deviceChunks) error {
+	if !p.isTimed() || !s.hasOnlyCurrentRows(p) {
+		return nil
+	}
 	d, chunks, err := s.candidates(p)
-	if err != nil || !slices.Equal(d.device(), []int{device}) || s.mayHaveExcepted(p) {
+	if err != nil || !slices.Equal(d.device(), []int{device}) {
 		return err
 	}
 

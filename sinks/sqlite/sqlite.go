@@ -4,7 +4,9 @@
 // returns, and the cursor in the database is authoritative. The package does not talk to other nodes. A node that was
 // restored from a snapshot installs a copy made by another node; see CopyTo and Install.
 //
-// Values are stored in a form that both people and programs can read:
+// Rows are stored in columns, as deltas (delta.go) that are folded into partitions (partition.go). Ordinary SQLite rows
+// are called plain. A table has them below feature level 10 (migrate.go), or as a copy for other programs
+// (plaincopy.go). Both forms have the values that SQLite would return:
 //
 //	BOOLEAN                      INTEGER 0 or 1
 //	TINYINT … BIGINT             INTEGER, all 64 bits
@@ -20,9 +22,6 @@
 // new rows then each touch a contiguous part of one B-tree. Other tables have the primary key _id, and an index on the
 // time column.
 //
-// With compress_after, Maintain moves older rows into columnar chunks; see partition.go. Uncompressed rows are called
-// plain.
-//
 // A table is altered to follow its definition; see Change. A damaged database is set aside under another name, and a
 // new one is started; see Renew.
 package sqlite
@@ -30,6 +29,7 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -42,8 +42,8 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"signalbox/engine/column"
 	"signalbox/internal/atomicfile"
+	"signalbox/internal/feature"
 	"signalbox/sinks"
 )
 
@@ -51,6 +51,7 @@ import (
 type Options struct {
 	Path      string        `yaml:"path" help:"the database file; empty = results.db in data_dir"`
 	Retention time.Duration `yaml:"retention" default:"720h" help:"retention of rows for less than a day (30 days); negative = unlimited"`
+	PlainCopy bool          `yaml:"plain_copy" help:"also keep all rows of every table as ordinary SQLite rows, for programs that open the file"`
 
 	Now        func() time.Time // the clock of this node; default time.Now
 	PruneEvery time.Duration    // log time between two searches for expired rows; default 1 minute
@@ -81,6 +82,8 @@ type Sink struct {
 	sizes chunkSizes
 	work  chunkWork
 
+	instance string // differs from that of every other Sink; see formOf
+
 	losses     atomic.Pointer[[]loss]      // the contents of _signalbox_losses
 	replicated atomic.Pointer[func() bool] // see SetReplicated
 
@@ -98,7 +101,10 @@ type Sink struct {
 	prunedAt   int64 // time (µs) of the last prune that left no expired rows; 0 makes the next one due
 	pruneLimit int   // how many expired rows the next Write may delete from each table
 
-	schemas map[string]*column.Schema // as last declared, by table name in lower case
+	declared map[string]sinks.Table // the last definitions, by stored name in lower case
+
+	features func() feature.Set // see SetFeatures; may be nil
+	prepared bool               // Prepare has succeeded
 
 	maintenance
 }
@@ -129,8 +135,8 @@ func OpenUnloaded(o Options) (*Sink, error) {
 
 	s := &Sink{opt: o, pruneLimit: o.PruneRows, sizes: defaultSizes}
 	s.retryAt = map[string]time.Time{}
-	s.schemas = map[string]*column.Schema{}
-	s.largeRows = largeTableRows
+	s.declared = map[string]sinks.Table{}
+	s.instance = rand.Text()
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.db.Close())
 	}

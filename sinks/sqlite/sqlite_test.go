@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"signalbox/cmd/config"
+	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/column/text"
@@ -19,7 +20,14 @@ import (
 	"signalbox/sinks/sinktest"
 )
 
+// openTest opens a sink with a plain copy of every table, which tests can read with SQL.
 func openTest(t *testing.T, o Options) *Sink {
+	t.Helper()
+	o.PlainCopy = true
+	return openWith(t, o)
+}
+
+func openWith(t *testing.T, o Options) *Sink {
 	t.Helper()
 	s, err := Open(config.Fill(o))
 	if err != nil {
@@ -30,6 +38,57 @@ func openTest(t *testing.T, o Options) *Sink {
 }
 
 func TestContract(t *testing.T) {
+	sinktest.RunStore(t, func(t *testing.T) sinktest.Target {
+		path := filepath.Join(t.TempDir(), "results.db")
+		return sinktest.Target{
+			Count: func(table sinks.Table) (n int, err error) {
+				for _, suffix := range []string{"", "$old1", "$old2"} {
+					rows, err := readColumns(path, sinks.Table{Name: table.Name + suffix, Schema: &column.Schema{}})
+					if err != nil {
+						return 0, err
+					}
+					n += len(rows)
+				}
+				return n, nil
+			},
+			Open:   func() (sinks.Sink, error) { return Open(config.Fill(Options{Path: path})) },
+			Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readColumns(path, table) },
+			Alerts: func() (map[string]sinktest.Alert, error) { return readAlerts(path) },
+		}
+	})
+}
+
+// readColumns reads a table through a second sink on the file.
+func readColumns(path string, t sinks.Table) (map[[16]byte]sinktest.Row, error) {
+	s, err := Open(config.Fill(Options{Path: path}))
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+
+	out := map[[16]byte]sinktest.Row{}
+	p := engine.Past{Table: t.Name, Schema: t.Schema, Edits: t.Edits}
+	p.Use = func(part *column.Batch, ids []engine.RowID) bool {
+		for i, id := range ids {
+			values := part.Row(i)
+			own := values[len(t.Schema.Fields):]
+			r := sinktest.Row{Revision: uint32(own[sinks.StoredRevision].I), Complete: -1, Expected: -1, Values: map[string]string{}}
+			if !own[sinks.StoredComplete].Null {
+				r.Complete, r.Expected = int32(own[sinks.StoredComplete].I), int32(own[sinks.StoredExpected].I)
+			}
+			for c, f := range t.Schema.Fields {
+				if !values[c].Null {
+					r.Values[f.Name] = text.Of(part.Cols[c].Type, values[c])
+				}
+			}
+			out[id] = r
+		}
+		return true
+	}
+	return out, s.StoredRows(p, 0)
+}
+
+func TestContractOfThePlainCopy(t *testing.T) {
 	sinktest.RunStore(t, func(t *testing.T) sinktest.Target {
 		path := filepath.Join(t.TempDir(), "sub folder?#", "results.db")
 		run := func(format string, table sinks.Table) error {
@@ -54,7 +113,7 @@ func TestContract(t *testing.T) {
 				err = db.QueryRow(fmt.Sprintf(all, table.Name)).Scan(&n)
 				return n, err
 			},
-			Open:   func() (sinks.Sink, error) { return Open(config.Fill(Options{Path: path})) },
+			Open:   func() (sinks.Sink, error) { return Open(config.Fill(Options{Path: path, PlainCopy: true})) },
 			Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readRows(path, table) },
 			Alerts: func() (map[string]sinktest.Alert, error) { return readAlerts(path) },
 		}

@@ -178,9 +178,6 @@ func (s *statement) exec() error {
 	return err
 }
 
-// changedRows returns how many rows the last exec has changed.
-func (s *statement) changedRows() int { return int(sqlite3.Xsqlite3_changes(s.tls, s.db)) }
-
 // bind passes s.args to SQLite, except for numbers and NULLs that it has already. Every text and blob is bound again,
 // because the buffer of the last execution is overwritten or freed.
 func (s *statement) bind() error {

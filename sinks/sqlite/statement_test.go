@@ -81,6 +81,8 @@ func TestRowsAreStoredAsTheDriverStoresThem(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		s := newStore(t, defaultSizes)
 		reference := newStore(t, defaultSizes)
+		s.opt.PlainCopy = true
+		reference.opt.PlainCopy = true
 		reference.must(reference.Prepare(t.Context(), []sinks.Table{def}))
 
 		for round := range 4 {
@@ -129,6 +131,7 @@ func TestAStatementOfOnlyEmptyValuesBindsNoNull(t *testing.T) {
 
 func TestARefusedRowFailsAsInTheDriverAndTakesTheCursorBack(t *testing.T) {
 	s := newStore(t, defaultSizes)
+	s.opt.PlainCopy = true
 	b := sinks.Batch{Index: 1, Table: readings()}
 	for i := range int64(3 * groupRows) {
 		addRow(&b, uint64(i), false, column.I64(epoch+i), column.Str(fmt.Sprint(i)))

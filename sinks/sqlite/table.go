@@ -44,10 +44,9 @@ type state struct {
 	upTo    uint64            // the cursor
 	missing string            // see Missing
 	tables  map[string]*table // by name in lower case
-	runs    []run             // when this node was writing, in order of time
+	runs    []uptime          // when this node was writing, in order of time
 
-	// No table can be large before total_changes() of the connection has reached smallUntil.
-	smallUntil int64
+	lastPartitionID int64 // see chunkStore.unusedID
 }
 
 // table is a result table in the database.
@@ -62,6 +61,12 @@ type table struct {
 	layout
 	savedLayout string      // the encoded layout that is in the database
 	partitions  []partition // oldest first
+	deltas      []delta     // by sequence
+
+	// The other fields are not stored.
+
+	folding   foldProgress
+	trimmedAt time.Time // when the plain copy last had no rows that were too old
 }
 
 // load creates the sink's own tables where they are missing, and reads the state that earlier transactions left.
@@ -73,7 +78,7 @@ func load(db *sql.DB) (*state, error) {
 	if err := enableShrinking(db); err != nil {
 		return nil, err
 	}
-	if _, err := db.Exec(layoutTable + partitionTables + lossTable + completeTable + metaTables); err != nil {
+	if _, err := db.Exec(layoutTable + partitionTables + deltaTable + lossTable + completeTable + metaTables); err != nil {
 		return nil, err
 	}
 	if err := addEpisodes(db); err != nil {
@@ -87,36 +92,18 @@ func load(db *sql.DB) (*state, error) {
 		return nil, err
 	}
 
-	// The query returns one row for each column of each result table.
-	rows, err := db.Query(`SELECT t.name, t.time_column, c.name, c.type, c.pk, coalesce(r.nanoseconds, 0)
-FROM _signalbox_tables t LEFT JOIN _signalbox_retention r ON r.name = t.name, pragma_table_info(t.name) c`)
-	if err != nil {
+	const lastID = `SELECT coalesce(max(id), 0) >> ? FROM _signalbox_chunks`
+	if err := db.QueryRow(lastID, partitionShift).Scan(&s.lastPartitionID); err != nil {
 		return nil, err
 	}
-	defer rows.Close()
 
-	for rows.Next() {
-		var t table
-		var f row.Column
-		var key int
-		if err := rows.Scan(&t.name, &t.time, &f.Name, &f.Type, &key, &t.retention); err != nil {
+	// The later steps delete what belongs to no table, so they must not run after a failure.
+	for _, step := range []func(*sql.DB) error{s.loadTables, s.loadPartitions, s.loadDeltas, s.loadRuns} {
+		if err := step(db); err != nil {
 			return nil, err
 		}
-
-		known := s.tables[strings.ToLower(t.name)]
-		if known == nil {
-			known = &t
-			s.tables[strings.ToLower(t.name)] = known
-		}
-		known.columns = append(known.columns, f)
-		known.byTime = known.byTime || (key > 0 && f.Name != row.ID)
 	}
-	// Close the rows before the next queries, because there is only one connection.
-	if err := cmp.Or(rows.Err(), rows.Close()); err != nil {
-		return nil, err
-	}
-
-	return s, cmp.Or(s.loadRuns(db), s.loadPartitions(db), s.loadLayouts(db))
+	return s, nil
 }
 
 // storedName returns the name of a result table in the database. A name that SQLite or the tables of alerts use gets a
@@ -173,14 +160,19 @@ func declaredType(t column.Type) string {
 // maxColumns is SQLite's limit on the columns of a table.
 const maxColumns = 2000
 
+// metadataColumns returns the first columns of every table.
+func metadataColumns() []row.Column {
+	return row.Columns(row.ID, "BLOB", row.Revision, "INTEGER", row.Complete, "INTEGER", row.Expected, "INTEGER",
+		row.Index, "INTEGER")
+}
+
 // tableOf returns the table that a definition requires.
 func tableOf(t *sinks.Table) (*table, error) {
 	if t.Schema == nil {
 		return nil, fmt.Errorf("%w: table %s has no schema", sinks.ErrPermanent, t.Name)
 	}
 
-	out := &table{name: storedName(t.Name), columns: row.Columns(row.ID, "BLOB", row.Revision, "INTEGER", row.Complete, "INTEGER",
-		row.Expected, "INTEGER", row.Index, "INTEGER")}
+	out := &table{name: storedName(t.Name), columns: metadataColumns()}
 	names := row.Names(t.Schema)
 	for i, f := range t.Schema.Fields {
 		out.columns = append(out.columns, row.Column{Name: names[i], Type: declaredType(f.Type)})
@@ -193,6 +185,7 @@ func tableOf(t *sinks.Table) (*table, error) {
 	if i, fixed := row.TimeColumn(t); i >= 0 {
 		out.time = names[i]
 		out.byTime = fixed
+		out.timeChanges = !fixed && !t.FixedTime
 		out.retention = t.Retention
 	} else if t.EventTime.Column != "" {
 		out.orderByEventTime(t)
@@ -208,9 +201,7 @@ func tableOf(t *sinks.Table) (*table, error) {
 		}
 	}
 
-	if t.Compressible {
-		out.compressAfter = t.CompressAfter
-	}
+	out.compressAfter = t.CompressAfter
 	out.edit = t.Edits.Version()
 	return out, nil
 }
@@ -220,6 +211,7 @@ func (t *table) orderByEventTime(def *sinks.Table) {
 	t.time = row.Escape(def.EventTime.Column)
 	fixed := def.AppendOnly || slices.Contains(def.Key, def.EventTime.Column)
 	t.byTime = fixed && t.typeOf(t.time) == timestampText
+	t.timeChanges = !fixed && !def.FixedTime
 	t.anyKey = true
 	t.period = def.EventTime.Period
 	t.retention = def.Retention
@@ -258,10 +250,6 @@ func (t *table) compare(want *table) (missing []row.Column, why string) {
 // Change implements sinks.Follower. A table follows the column edits and gains the new columns. If SQLite cannot alter
 // it, it is renamed to NAME$old1, NAME$old2 and so on, and a new table is created. The old rows expire as before.
 func (s *Sink) Change(from, to sinks.Table) (what string, together bool) {
-	if to.Schema == nil && from.CompressAfter > 0 {
-		return fmt.Sprintf("SQLite keeps table %s with its rows, and decompresses them to several times their size",
-			storedName(from.Name)), true
-	}
 	if to.Schema == nil {
 		return fmt.Sprintf("SQLite keeps table %s with its rows", storedName(from.Name)), true
 	}
@@ -284,15 +272,16 @@ func (s *Sink) Prepare(_ context.Context, tables []sinks.Table) error {
 		return err
 	}
 
-	return s.inTransaction(func(tx *sql.Tx) error {
+	err := s.inTransaction(func(tx *sql.Tx) error {
 		for i := range tables {
-			s.schemas[strings.ToLower(tables[i].Name)] = tables[i].Schema
 			if _, err := s.ensureTable(tx, &tables[i]); err != nil && !errors.Is(err, errTooWide) {
 				return attributeToTable(tables[i].Name, fmt.Errorf("sqlite: prepare table %s: %w", tables[i].Name, err))
 			}
 		}
 		return nil
 	})
+	s.prepared = s.prepared || err == nil
+	return err
 }
 
 // ensureTable creates or alters a table so that it fits its definition, as Change describes, and returns it.
@@ -302,6 +291,7 @@ func (s *Sink) ensureTable(tx *sql.Tx, t *sinks.Table) (*table, error) {
 		return nil, err
 	}
 
+	s.declared[strings.ToLower(want.name)] = *t
 	have := s.state.tables[strings.ToLower(want.name)]
 	if have == nil {
 		return want, s.create(tx, want)
@@ -328,11 +318,8 @@ func (s *Sink) ensureTable(tx *sql.Tx, t *sinks.Table) (*table, error) {
 		return nil, err
 	}
 
-	// A table without a time column gains one only when retention or compression needs it.
-	usesTime := want.retention >= 0 || want.compressAfter > 0
-	if next.time == "" && want.time != "" && usesTime {
-		next.time = want.time
-		if err := s.indexTime(tx, next); err != nil {
+	if next.time == "" && want.time != "" {
+		if err := s.gainTime(tx, next, want); err != nil {
 			return nil, err
 		}
 	}
@@ -342,6 +329,7 @@ func (s *Sink) ensureTable(tx *sql.Tx, t *sinks.Table) (*table, error) {
 	next.device = want.device
 	next.compressAfter = want.compressAfter
 	next.anyKey = next.anyKey || want.anyKey
+	next.timeChanges = !next.byTime && (next.timeChanges || want.timeChanges)
 
 	// A new time column or retention makes the next prune due at once.
 	if next.time != have.time || next.retention != have.retention {
@@ -352,37 +340,45 @@ func (s *Sink) ensureTable(tx *sql.Tx, t *sinks.Table) (*table, error) {
 	return next, next.saveLayout(tx)
 }
 
-// indexTime lets retention find the oldest rows of a table that is not stored in time order.
-func (s *Sink) indexTime(tx *sql.Tx, t *table) error {
-	if t.time == "" || t.byTime {
+// gainTime gives a table the time column of its definition. That changes the place of every row, so it waits until a
+// migration has ended. A plain table would need an index, so it waits until retention or compression needs the time.
+func (s *Sink) gainTime(tx *sql.Tx, t, want *table) error {
+	usesTime := t.columnar || want.retention >= 0 || want.compressAfter > 0
+	if !usesTime || t.migrating {
 		return nil
 	}
-	_, err := tx.Exec(fmt.Sprintf("CREATE INDEX %s ON %s (%s)", quote("_time_"+s.oldName(t)), quote(t.name), quote(t.time)))
+
+	t.time = want.time
+	if err := t.unplace(tx); err != nil {
+		return err
+	}
+	return s.indexTime(tx, t)
+}
+
+// indexTime lets SQLite find the oldest rows of a plain table that is not stored in time order.
+func (s *Sink) indexTime(tx *sql.Tx, t *table) error {
+	if t.time == "" || t.byTime || t.plain == plainAbsent {
+		return nil
+	}
+	index := quote("_time_" + s.oldName(t))
+	_, err := tx.Exec(fmt.Sprintf("CREATE INDEX %s ON %s (%s)", index, quote(t.plainName()), quote(t.time)))
 	return err
 }
 
+// create adds a table in the form that the feature level allows.
 func (s *Sink) create(tx *sql.Tx, t *table) error {
-	var columns strings.Builder
-	for _, f := range t.columns {
-		fmt.Fprintf(&columns, "%s %s, ", quote(f.Name), f.Type)
+	t.columnar = s.storesColumns() && !s.staysPlain(t)
+	t.plain = plainAbsent
+	if t.columnar {
+		t.copyFor = s.wantedCopy(t)
 	}
 
-	text := fmt.Sprintf("CREATE TABLE %s (%sPRIMARY KEY (%s)) WITHOUT ROWID", quote(t.name), columns.String(), t.key())
-	if _, err := tx.Exec(text); err != nil {
-		return err
-	}
-	if err := s.indexTime(tx, t); err != nil {
-		return err
+	if !t.columnar || t.copyFor > 0 {
+		if err := s.createPlain(tx, t, plainVisible); err != nil {
+			return err
+		}
 	}
 	return s.register(tx, t)
-}
-
-// key returns the columns of the primary key as SQL.
-func (t *table) key() string {
-	if t.byTime {
-		return quote(t.time) + ", " + row.ID
-	}
-	return row.ID
 }
 
 // register records a table with its retention and layout, in s.state and in the database.
@@ -411,13 +407,18 @@ func (s *Sink) setAside(tx *sql.Tx, t *table) error {
 	old := *t
 	old.name = s.oldName(t)
 	old.savedLayout = ""
-	old.compressAfter = 0 // Only other programs read it from now on, and they need plain rows.
+	old.compressAfter = min(0, t.compressAfter) // It gets no new rows, so only a complete copy is of use.
 
-	if _, err := tx.Exec(`UPDATE _signalbox_partitions SET name = ? WHERE name = ?`, old.name, t.name); err != nil {
+	const rename = `UPDATE _signalbox_partitions SET name = ?1 WHERE name = ?2;
+UPDATE _signalbox_deltas SET name = ?1 WHERE name = ?2`
+	if _, err := tx.Exec(rename, old.name, t.name); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(fmt.Sprintf("ALTER TABLE %s RENAME TO %s", quote(t.name), quote(old.name))); err != nil {
-		return err
+	if t.plain != plainAbsent {
+		_, err := tx.Exec(fmt.Sprintf("ALTER TABLE %s RENAME TO %s", quote(t.plainName()), quote(old.plainName())))
+		if err != nil {
+			return err
+		}
 	}
 	if _, err := tx.Exec(`DELETE FROM _signalbox_tables WHERE name = ?`, t.name); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"signalbox/sinks/row"
 )
 
-// Plain and compressed rows are both read into batches of "stored rows", which hold exactly the values that SQLite
+// Plain rows and chunks are both read into batches of "stored rows", which hold exactly the values that SQLite
 // stores. The index of a column in such a batch is its position. The two halves of _id come first, followed by the
 // other columns of the table. A position never changes, because columns are only added and renamed. A column that was
 // not read is nil.
@@ -90,9 +90,7 @@ func newRows(s *column.Schema, used []bool, capacity int) *column.Batch {
 
 func nulls(t column.Type, n int) *column.Column {
 	c := column.New(t, n)
-	for range n {
-		c.AppendNull()
-	}
+	c.AppendNulls(n)
 	return c
 }
 
@@ -127,20 +125,6 @@ func sqlValue(t column.Type, d column.Datum) any {
 		return []byte(d.S)
 	}
 	return text.Of(t, d)
-}
-
-// appendStoredValue appends row i of src, which has type t, as it would be read back from SQLite. It skips the round
-// trip through sqlValue and datum for values that this would not change.
-func appendStoredValue(to *column.Column, t *column.Type, src *column.Column, i int) {
-	ordinary := func(f float64) bool { return f != 0 && !math.IsNaN(f) }
-	switch {
-	case src == nil || src.IsNull(i):
-		to.AppendNull()
-	case t.Kind == to.Type.Kind && (t.Kind != column.Double || ordinary(src.F64[i])):
-		to.AppendFrom(src, i)
-	default:
-		to.Append(datum(sqlValue(*t, src.Datum(i)), to.Type))
-	}
 }
 
 // datum is the inverse of sqlValue, for a type that storedType returns.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -69,8 +70,8 @@ func (s *Sink) inWriteTransaction(f func(*sql.Tx, *native) error) error {
 
 // writeAll writes the batches, deletes some expired rows, and advances the cursor.
 func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, n *native, batches []sinks.Batch, upTo uint64) error {
-	var now int64                   // the latest log time of the batches
-	writers := map[string]*writer{} // by table, in lower case; their statements end with the transaction
+	var now int64                          // the latest log time of the batches
+	pending := map[string][]*sinks.Batch{} // by table, in lower case; each has one schema
 	for i := range batches {
 		b := &batches[i]
 		if err := ctx.Err(); err != nil {
@@ -93,14 +94,23 @@ func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, n *native, batches []si
 		if b.Rows == nil || b.Rows.Len == 0 {
 			continue
 		}
-		if err := s.writeRows(tx, n, writers, b); err != nil {
-			return attributeToTable(b.Table.Name, fmt.Errorf("table %s at index %d: %w", b.Table.Name, b.Index, err))
+		if err := row.Check(b); err != nil {
+			return err
 		}
+
+		key := strings.ToLower(b.Table.Name)
+		if earlier := pending[key]; earlier != nil && earlier[0].Rows.Schema != b.Rows.Schema {
+			if err := s.writeRows(tx, n, earlier); err != nil {
+				return err
+			}
+			delete(pending, key)
+		}
+		pending[key] = append(pending[key], b)
 	}
 
-	for _, w := range writers {
-		if err := w.flush(); err != nil {
-			return attributeToTable(w.result, fmt.Errorf("table %s: %w", w.result, err))
+	for _, key := range slices.Sorted(maps.Keys(pending)) {
+		if err := s.writeRows(tx, n, pending[key]); err != nil {
+			return err
 		}
 	}
 
@@ -111,30 +121,46 @@ func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, n *native, batches []si
 	return err
 }
 
-// writeRows adds the rows of a batch to the writer of its table. If the schema has changed, it flushes that writer and
-// creates a new one.
-func (s *Sink) writeRows(tx *sql.Tx, n *native, writers map[string]*writer, b *sinks.Batch) (err error) {
-	if err := row.Check(b); err != nil {
-		return err
-	}
+// writeRows stores batches that have the same table and schema.
+func (s *Sink) writeRows(tx *sql.Tx, n *native, batches []*sinks.Batch) error {
+	first := batches[0]
+	target := first.Table
+	target.Schema = first.Rows.Schema
 
-	key := strings.ToLower(b.Table.Name)
-	w := writers[key]
-	if w != nil && w.schema != b.Rows.Schema {
-		if err := w.flush(); err != nil {
-			return err
-		}
-		w = nil
+	t, err := s.ensureTable(tx, &target)
+	if err == nil {
+		err = s.writeChanges(tx, n, t, t.changesOf(batches))
 	}
-
-	if w == nil {
-		w, err = s.newWriter(tx, n, b)
-		if err != nil {
-			return err
-		}
-		writers[key] = w
+	if err != nil {
+		return attributeToTable(target.Name, fmt.Errorf("table %s at index %d: %w", target.Name, first.Index, err))
 	}
-
-	w.add(b)
 	return nil
+}
+
+// changesOf returns the changes of batches that have the same schema.
+func (t *table) changesOf(batches []*sinks.Batch) *changeSet {
+	changes := t.newChangeSet(t.storedRows(batches))
+
+	// The place of a row without a time changes with each revision. A deletion may also leave out the time.
+	changes.moves = changes.moves || t.timeChanges || !changes.spanOf(changes.order).isTimed()
+
+	// A job that deletes rows may be a forget, after which no backup may have them.
+	changes.urgent = slices.ContainsFunc(batches, func(b *sinks.Batch) bool { return b.OfJob && slices.Contains(b.Deleted, true) })
+	return changes
+}
+
+// writeChanges applies changes to the plain table, if there is one, and to the columns.
+func (s *Sink) writeChanges(tx *sql.Tx, n *native, t *table, changes *changeSet) error {
+	if t.plain != plainAbsent {
+		if err := t.writePlain(n, changes, s.belongsInPlain(t)); err != nil {
+			return err
+		}
+	}
+
+	c := s.chunksOf(tx, t)
+	if t.columnar {
+		return c.store(changes)
+	}
+	_, _, err := c.revisePartitions(changes, firstPlace, unlimited)
+	return err
 }

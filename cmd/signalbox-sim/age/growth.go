@@ -106,15 +106,15 @@ func (b *bench) tables() error {
 	_, tables := b.node.meter.take()
 
 	for _, name := range append(slices.Sorted(maps.Keys(tables)), "alerts_history") {
-		var plain, compressed struct{ bytes, rows float64 }
-		err = errors.Join(err, db.QueryRow(plainSize+name, name).Scan(&plain.bytes, &plain.rows),
-			db.QueryRow(compressedSize, name).Scan(&compressed.bytes, &compressed.rows))
+		size := db.QueryRow(columnsSize, name)
+		if name == "alerts_history" {
+			size = db.QueryRow(alertsSize)
+		}
+		var bytes, rows float64
+		err = errors.Join(err, size.Scan(&bytes, &rows))
 
-		// Extrapolate from the compressed rows if there are any, because after a month nearly all rows are compressed.
-		aged := cmp.Or(compressed, plain)
-		perRow := aged.bytes / max(1, aged.rows)
-		monthly := perRow * (plain.rows + compressed.rows) / float64(b.fleet.link.readings) * readingsPerMonth
-		sizes := fmt.Sprintf("%9.1f %9.1f %9.1f", (plain.bytes+compressed.bytes)/mb, perRow, monthly/1e9)
+		monthly := bytes / float64(b.fleet.link.readings) * readingsPerMonth
+		sizes := fmt.Sprintf("%9.1f %9.1f %9.1f", bytes/mb, bytes/max(1, rows), monthly/1e9)
 
 		n := tables[name]
 		fmt.Fprintf(b.out, line, name, n.first, n.revised, n.unchanged, n.final, sizes)
@@ -124,12 +124,13 @@ func (b *bench) tables() error {
 	return err
 }
 
-// These queries return the bytes and rows of a table. The compressed rows of all tables share the pages of
+// These queries return the bytes and rows of a table. The columns of all result tables share the pages of
 // _signalbox_chunks, so each table is charged in proportion to its data.
 const (
-	plainSize = `SELECT (SELECT total(pgsize) FROM dbstat('main', 1)
-		WHERE name IN (SELECT name FROM sqlite_schema WHERE tbl_name = ?)), count(*) FROM `
-	compressedSize = `WITH own AS (SELECT * FROM _signalbox_partitions WHERE name = ?)
+	alertsSize = `SELECT (SELECT total(pgsize) FROM dbstat('main', 1)
+		WHERE name IN (SELECT name FROM sqlite_schema WHERE tbl_name = 'alerts_history')), count(*) FROM alerts_history`
+	columnsSize = `WITH own AS (SELECT id, rows FROM _signalbox_partitions WHERE name = ?1
+		UNION ALL SELECT id, rows FROM _signalbox_deltas WHERE name = ?1)
 		SELECT total(length(data)) FILTER (WHERE id >> 32 IN (SELECT id FROM own)) / max(1, total(length(data)))
 		       * (SELECT pgsize FROM dbstat('main', 1) WHERE name = '_signalbox_chunks'), (SELECT total(rows) FROM own)
 		FROM _signalbox_chunks`

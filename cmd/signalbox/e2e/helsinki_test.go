@@ -275,7 +275,7 @@ func TestHelsinki(t *testing.T) {
 	}
 	all := read(t, files)
 	broker := devservices.Mosquitto(t)
-	c := startCluster(t, 1, fmt.Sprintf("mqtt: {brokers: [%q]}\nsqlite: {retention: -1h} # the recordings are older than 30 days\n", broker.URL))
+	c := startCluster(t, 1, fmt.Sprintf("mqtt: {brokers: [%q]}\nsqlite: {plain_copy: true, retention: -1h} # the recordings are older than 30 days\n", broker.URL))
 	deploy := filepath.Join(repository(t), "deploy", "helsinki")
 	capacities := c.vehicles(deploy, dir)
 	c.apply(filepath.Join(deploy, "schema.sql"), filepath.Join(deploy, "pipeline.sql"), filepath.Join(deploy, "rules.yaml"), "vehicles="+filepath.Join(c.dir, "vehicles.csv"))

@@ -205,7 +205,9 @@ func wrap(what string, err error) error {
 
 // shell is a command in the folder of the story.
 func (s *story) shell(command string) []string {
-	return []string{"-c", fmt.Sprintf("cd '%s' && PATH='%s':$PATH && %s", s.dir, filepath.Dir(program(s.t, "signalbox")), command)}
+	const upgradeStep = "export SIGNALBOX_CORE_SQLITE_PLAIN_COPY=true" // the scripts read results.db with SQL
+	programs := filepath.Dir(program(s.t, "signalbox"))
+	return []string{"-c", fmt.Sprintf("cd '%s' && PATH='%s':$PATH && %s && %s", s.dir, programs, upgradeStep, command)}
 }
 
 func (s *story) run(x step) (any, error) {

@@ -7,6 +7,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/internal/condition"
+	"signalbox/internal/feature"
 	"signalbox/sinks"
 	"signalbox/sinks/commands"
 )
@@ -19,7 +20,6 @@ type Sink struct {
 	sinks.Adviser
 	sinks.Auditor
 	sinks.ClusterNamer
-	sinks.Compressor
 	sinks.Diverter
 	sinks.Eraser
 	sinks.Follower
@@ -36,6 +36,7 @@ type Sink struct {
 	sinks.Resendable
 	sinks.Retainer
 	sinks.Selective
+	sinks.Versioned
 	condition.Source
 
 	// These are nil if the sink lacks them.
@@ -75,7 +76,6 @@ func Of(s sinks.Sink) *Sink {
 		Adviser:       as[sinks.Adviser](s, defaults{}),
 		Auditor:       as[sinks.Auditor](s, defaults{}),
 		ClusterNamer:  as[sinks.ClusterNamer](s, defaults{}),
-		Compressor:    as[sinks.Compressor](s, defaults{}),
 		Diverter:      as[sinks.Diverter](s, defaults{}),
 		Eraser:        as[sinks.Eraser](s, defaults{}),
 		Follower:      as[sinks.Follower](s, defaults{}),
@@ -92,6 +92,7 @@ func Of(s sinks.Sink) *Sink {
 		Resendable:    as[sinks.Resendable](s, defaults{}),
 		Retainer:      as[sinks.Retainer](s, defaults{}),
 		Selective:     as[sinks.Selective](s, defaults{}),
+		Versioned:     as[sinks.Versioned](s, defaults{}),
 		Source:        as[condition.Source](s, defaults{}),
 
 		AlertHistorian:   as[sinks.AlertHistorian](s, nil),
@@ -169,7 +170,7 @@ func (defaults) Conditions() []condition.Condition                    { return n
 func (defaults) Locate(t sinks.Table) string                          { return t.Name }
 func (defaults) Load() error                                          { return nil }
 func (defaults) Maintain(context.Context) (more bool)                 { return false }
-func (defaults) IsLarge(string) bool                                  { return false }
+func (defaults) SetFeatures(func() feature.Set)                       {}
 func (defaults) Erase([]sinks.Tombstone) error                        { return nil }
 func (defaults) SetCluster(_, _ string)                               {}
 func (defaults) SetReplicated(func() bool)                            {}

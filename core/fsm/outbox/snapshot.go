@@ -107,7 +107,7 @@ func appendStorage(dst []byte, t *sinks.Table) []byte {
 func storageFields(f *codec.Fields, t *sinks.Table) {
 	t.Edits.Fields(f)
 	f.Pass(&t.EventTime.Column, (*int64)(&t.EventTime.Period), &t.AwaitsRetention)
-	f.Pass(&t.Compressible, (*int64)(&t.CompressAfter))
+	f.Pass(&t.FixedTime, (*int64)(&t.CompressAfter))
 }
 
 func (o *Outbox) appendDefs(h []byte) []byte {

@@ -19,8 +19,7 @@ import (
 // Tables reports the tables whose totals are stale, or whose options do not suit the sinks.
 func Tables(tables []engine.TableInfo, configured sinkset.Set) []condition.Condition {
 	return slices.Concat(staleTotalConditions(tables), selectionConditions(tables, configured.All),
-		retentionConditions(tables, configured.All), compressionConditions(tables, configured.Store.Queries),
-		unwrittenDestinations(tables, configured))
+		retentionConditions(tables, configured.All), unwrittenDestinations(tables, configured))
 }
 
 // retentionConditions reports the tables whose rows do not expire until a retention is declared, because the release
@@ -41,22 +40,6 @@ func retentionConditions(tables []engine.TableInfo, all []*sinkset.Sink) (list [
 				"Rows of %s never expire in %s, because the release that created the "+
 					"table did not apply retention to it. Declare how long to keep them, as in OPTIONS (retention '30 days').",
 				table.Name, strings.Join(names, " and ")))
-		}
-	}
-	return list
-}
-
-// compressionConditions suggests compress_after for the large tables that do not declare it.
-func compressionConditions(tables []engine.TableInfo, store *sinkset.Sink) (list []condition.Condition) {
-	if store == nil {
-		return nil
-	}
-	for _, t := range sinks.Tables(tables) {
-		if t.Compressible && t.CompressAfter == 0 && store.IsLarge(t.Name) {
-			list = append(list, condition.New(condition.TableUncompressed, "table "+t.Name,
-				"%s is large and uncompressed in results.db. "+
-					"Add OPTIONS (compress_after '1 hour') to save most of its space and query time, "+
-					"or compress_after 'never' if other programs read it from that file.", t.Name))
 		}
 	}
 	return list

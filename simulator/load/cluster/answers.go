@@ -7,14 +7,24 @@ import (
 	"sort"
 	"strings"
 
-	_ "modernc.org/sqlite" // the driver the nodes write with
-
 	"signalbox/simulator/w1"
+	"signalbox/sinks/sqlite"
 )
 
 // compare checks the tables Q1 and Q2 in a node's SQLite database against the reference answers. It returns their row
 // counts.
 func compare(ctx context.Context, path string, w *Work) (q1, q2 int, err error) {
+	// The node has stopped, so the plain copy that SQL needs is not part of the measurement.
+	results, err := sqlite.Open(sqlite.Options{Path: path, PlainCopy: true})
+	if err != nil {
+		return 0, 0, err
+	}
+	for results.Maintain(ctx) {
+	}
+	if err := results.Close(); err != nil {
+		return 0, 0, err
+	}
+
 	db, err := sql.Open("sqlite", "file:"+path+"?mode=ro")
 	if err != nil {
 		return 0, 0, err

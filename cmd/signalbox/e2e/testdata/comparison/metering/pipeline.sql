@@ -17,7 +17,7 @@ SELECT window.start AS start, id, 30 * sum(kwh) AS cents
 FROM STREAM usage WATERMARK time DELAY OF INTERVAL 2 SECONDS
 GROUP BY window(time, '1 day'), id;
 
-CREATE STREAMING TABLE event_log AS SELECT time, id, kwh FROM STREAM event;
+CREATE STREAMING TABLE event_log OPTIONS (compress_after 'never') AS SELECT time, id, kwh FROM STREAM event;
 
 CREATE STREAMING TABLE minutes AS
 SELECT window.start AS start, sum(kwh) AS kwh

@@ -1,0 +1,223 @@
+package sqlite
+
+import (
+	"cmp"
+	"slices"
+
+	"signalbox/engine/batch"
+	"signalbox/engine/column"
+)
+
+// This file is the part of a scan (see scan.go) that brings the rows of overlapping sources into one order. It reads the
+// sources in the order in which they begin. After each, it passes on the rows that precede the next one. Partitions do
+// not overlap, so memory holds one partition and the deltas that overlap it.
+
+// source is a partition, a delta or a range of plain rows that a scan has yet to read.
+type source struct {
+	partition
+	rank    int // see keySet
+	deletes bool
+
+	// plain is set for plain rows, which are read in parts. The span is then that of the remaining rows.
+	plain *plainReader
+}
+
+// isUnplaced reports whether the chunks of a delta were sorted before the table had its time; see table.unplace.
+func (src *source) isUnplaced() bool { return src.rank > 0 && src.span == everywhere }
+
+// run holds the selected rows of a source, or of one part of it.
+type run struct {
+	rows   *column.Batch
+	places []int64
+	order  []int32 // the rows that have not been passed on, in ascending order
+}
+
+// stretch is a sequence of rows that all precede the rest of a scan.
+type stretch struct {
+	run
+	more bool  // other rows may follow
+	next int64 // if so, none of them precedes this place
+}
+
+// beginning returns the place at which the scan enters a source.
+func (s *scan) beginning(src *source) int64 {
+	if s.request.Backwards {
+		return src.newest
+	}
+	return src.oldest
+}
+
+func (s *scan) compareSources(a, b source) int {
+	if s.request.Backwards {
+		return cmp.Compare(b.newest, a.newest)
+	}
+	return cmp.Compare(a.oldest, b.oldest)
+}
+
+// eachStretch passes all selected rows of the pending sources to use. A stretch is valid only during the call.
+func (s *scan) eachStretch(use func(stretch) error) error {
+	slices.SortStableFunc(s.pending, s.compareSources)
+
+	var open []run
+	for len(s.pending) > 0 {
+		loaded, err := s.loadNext()
+		if err != nil {
+			return err
+		}
+		open = append(open, loaded)
+
+		out := stretch{more: len(s.pending) > 0}
+		if out.more {
+			out.next = s.beginning(&s.pending[0])
+		}
+		var ready []run
+		for i := range open {
+			if r := s.takeReady(&open[i], out); len(r.order) > 0 {
+				ready = append(ready, r)
+			}
+		}
+
+		if len(ready) > 0 {
+			out.run = s.interleave(ready)
+			err = use(out)
+		}
+		if err := cmp.Or(err, s.checkInterrupt()); err != nil {
+			return err
+		}
+
+		open = slices.DeleteFunc(open, func(r run) bool {
+			if len(r.order) == 0 {
+				s.recycle(r)
+			}
+			return len(r.order) == 0
+		})
+	}
+	return nil
+}
+
+// loadNext reads the first pending source, or its next part.
+func (s *scan) loadNext() (r run, err error) {
+	src := &s.pending[0]
+	if src.plain == nil {
+		r.rows, err = s.collect(src)
+	} else {
+		r.rows, err = s.nextPlainPart(src)
+	}
+	if err != nil {
+		return run{}, err
+	}
+
+	r.places = s.table.places(r.rows)
+	r.order = batch.AppendOrdinals(nil, r.rows.Len)
+	if src.plain == nil && !src.isUnplaced() {
+		s.sorter.sort(r.order, r.places)
+	} else {
+		s.sorter.sort(r.order, append([][]int64{r.places}, sortKeys(r.rows, s.table.tiePositions())...)...)
+	}
+	if src.plain != nil {
+		r.order = within(r.order, r.places, s.plainSpan())
+	}
+
+	if src.plain == nil || src.plain.done {
+		s.pending = s.pending[1:]
+		return r, nil
+	}
+
+	// The rest of the plain rows begins with the place of the last row that was read.
+	last := r.places[r.rows.Len-1]
+	if s.request.Backwards && src.holds(last) {
+		src.newest = last
+	} else if src.holds(last) {
+		src.oldest = last
+	}
+	for p := s.pending; len(p) > 1 && s.compareSources(p[0], p[1]) > 0; p = p[1:] {
+		p[0], p[1] = p[1], p[0]
+	}
+	return r, nil
+}
+
+// takeReady removes and returns the rows of a run that precede the rest of the scan.
+func (s *scan) takeReady(r *run, rest stretch) run {
+	ready := *r
+	switch {
+	case !rest.more:
+		r.order = nil
+	case s.request.Backwards:
+		r.order = within(r.order, r.places, span{firstPlace, rest.next})
+		ready.order = ready.order[len(r.order):]
+	default:
+		r.order = within(r.order, r.places, span{rest.next, lastPlace})
+		ready.order = ready.order[:len(ready.order)-len(r.order)]
+	}
+	return ready
+}
+
+// interleave combines runs into one. If two of them have rows of the same place, both have the columns that order such
+// rows; see scan.mayTie.
+func (s *scan) interleave(runs []run) run {
+	if len(runs) == 1 {
+		return runs[0]
+	}
+
+	type origin struct {
+		rows *column.Batch
+		i    int
+	}
+	var origins []origin
+	all := run{rows: newRows(s.schema, s.wanted, 0)}
+	for _, r := range runs {
+		for at, values := range all.rows.Cols {
+			if values != nil {
+				values.Take(r.rows.Cols[at], r.order)
+			}
+		}
+		for _, i := range r.order {
+			origins = append(origins, origin{r.rows, int(i)})
+			all.places = append(all.places, r.places[i])
+		}
+	}
+
+	all.rows.Len = len(origins)
+	all.order = batch.AppendOrdinals(nil, all.rows.Len)
+	s.sorter.sort(all.order, all.places)
+
+	ties := s.table.tiePositions()
+	for rest := all.order; len(rest) > 0; {
+		n := tieLength(rest, all.places)
+		if origins[rest[0]].rows != origins[rest[n-1]].rows {
+			slices.SortFunc(rest[:n], func(i, j int32) int {
+				return compareRows(origins[i].rows, origins[i].i, origins[j].rows, origins[j].i, ties)
+			})
+		}
+		rest = rest[n:]
+	}
+	return all
+}
+
+// emitStretch gives the rows of a stretch to the reader, in parts that do not separate the rows of one time.
+func (s *scan) emitStretch(r stretch) error {
+	order := r.order
+	if s.request.Backwards {
+		slices.Reverse(order)
+	}
+
+	part := newRows(s.schema, s.wanted, 0)
+	for len(order) > 0 {
+		part.Len = min(partRows, len(order))
+		if r.places[order[part.Len-1]] >= firstTimed {
+			part.Len = wholePlaces(order, r.places, partRows)
+		}
+
+		for at, values := range part.Cols {
+			if values != nil {
+				values.Reset()
+				values.Take(r.rows.Cols[at], order[:part.Len])
+			}
+		}
+		if err := s.emit(part); err != nil {
+			return err
+		}
+		order = order[part.Len:]
+	}
+	return nil
+}
