@@ -74,9 +74,11 @@ type past struct {
 	moving *agg.MovingFrame
 }
 
-// since returns the index of the first row whose time is t or later.
+// since returns the index of the first row whose time is t or later. It skips the forgotten rows, which may belong to an
+// earlier partition and be out of order.
 func (h *past) since(t int64) int {
-	return sort.Search(len(h.times), func(i int) bool { return h.times[i] >= t })
+	kept := h.times[h.from:]
+	return h.from + sort.Search(len(kept), func(i int) bool { return kept[i] >= t })
 }
 
 // evalArgs evaluates the arguments for the rows of a batch, and allocates the result column.

@@ -118,3 +118,35 @@ func TestLongFramesEqualTheBatchExecutorToTheBit(t *testing.T) {
 		}
 	}
 }
+
+// The new device takes the forgotten one's place in the state, and its readings are older.
+func TestFramesOfANewDeviceIgnoreAForgottenOne(t *testing.T) {
+	for _, input := range []string{"m", "m WATERMARK time DELAY OF INTERVAL 1 SECOND"} {
+		p := compileQuery(t, `SELECT v, sum(v) OVER (PARTITION BY dev ORDER BY time RANGE INTERVAL 1 SECOND PRECEDING)
+			FROM STREAM `+input, plan.Append)
+		for at := range int64(20) {
+			emitted(t, p, entryAt(p, 100+at, "gone"))
+		}
+		p.Purge(deviceNamed("gone"))
+		emitted(t, p, deletionOf(p, 120, "gone"))
+
+		var sums []int64
+		for at := range int64(4) {
+			backlog := entryAt(p, 121+at, "new")
+			rows := backlog.Sources[0].Batches[0].Rows
+			rows.Cols[0].I64[0] -= 60 * second
+			backlog.End = at == 3
+
+			res, err := p.Apply(backlog)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for r := range res.Rows.Len {
+				sums = append(sums, res.Rows.Row(r)[1].I)
+			}
+		}
+		if want := []int64{121, 243, 245, 247}; !slices.Equal(sums, want) {
+			t.Errorf("%s: the sums are %v, want %v", input, sums, want)
+		}
+	}
+}
