@@ -58,10 +58,13 @@ func (a *pickAcc) Add(_ *expr.Context, groups []int32, args []*column.Column, se
 	}
 }
 
+func (a *pickAcc) yields(into int32, other Accumulator, from int32) bool {
+	return other.(*pickAcc).seen[from] && (a.last || !a.seen[into])
+}
+
 func (a *pickAcc) Merge(into int32, other Accumulator, from int32) error {
-	o := other.(*pickAcc)
-	if o.seen[from] && (a.last || !a.seen[into]) {
-		a.vals.copy(into, &o.vals, from)
+	if a.yields(into, other, from) {
+		a.vals.copy(into, &other.(*pickAcc).vals, from)
 		a.seen[into] = true
 	}
 	return nil

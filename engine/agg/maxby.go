@@ -124,13 +124,16 @@ func (a *byAcc) addPlain(groups []int32, x, k []int64, sel []int32) {
 	}
 }
 
-func (a *byAcc) Merge(into int32, other Accumulator, from int32) error {
+func (a *byAcc) yields(into int32, other Accumulator, from int32) bool {
 	o := other.(*byAcc)
-	if !o.keys.has[from] || (a.keys.has[into] && a.worse(o.keys.compareCell(from, &a.keys, into))) {
-		return nil
+	return o.keys.has[from] && (!a.keys.has[into] || !a.worse(o.keys.compareCell(from, &a.keys, into)))
+}
+
+func (a *byAcc) Merge(into int32, other Accumulator, from int32) error {
+	if o := other.(*byAcc); a.yields(into, o, from) {
+		a.keys.copy(into, &o.keys, from)
+		a.vals.copy(into, &o.vals, from)
 	}
-	a.keys.copy(into, &o.keys, from)
-	a.vals.copy(into, &o.vals, from)
 	return nil
 }
 

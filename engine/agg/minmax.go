@@ -157,10 +157,14 @@ func (a *extremeAny) Add(_ *expr.Context, groups []int32, args []*column.Column,
 // better reports whether a new value replaces the kept one, given their comparison c.
 func (a *extremeAny) better(c int) bool { return (a.largest && c > 0) || (!a.largest && c < 0) }
 
-func (a *extremeAny) Merge(into int32, other Accumulator, from int32) error {
+func (a *extremeAny) yields(into int32, other Accumulator, from int32) bool {
 	o := other.(*extremeAny)
-	if o.vals.has[from] && (!a.vals.has[into] || a.better(o.vals.compareCell(from, &a.vals, into))) {
-		a.vals.copy(into, &o.vals, from)
+	return o.vals.has[from] && (!a.vals.has[into] || a.better(o.vals.compareCell(from, &a.vals, into)))
+}
+
+func (a *extremeAny) Merge(into int32, other Accumulator, from int32) error {
+	if a.yields(into, other, from) {
+		a.vals.copy(into, &other.(*extremeAny).vals, from)
 	}
 	return nil
 }

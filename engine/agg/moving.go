@@ -28,6 +28,12 @@ func MergesCheaply(a Accumulator) bool {
 	return false
 }
 
+// selector is an accumulator that keeps the value of one of its rows, which may be long.
+type selector interface {
+	// yields reports whether Merge would replace the group into with a copy of the group from.
+	yields(into int32, other Accumulator, from int32) bool
+}
+
 // Partition is a sorted sequence of rows, over which frames move. A position is an index into Rows and Times.
 type Partition struct {
 	Args  []*column.Column // the arguments of the aggregate
@@ -46,15 +52,15 @@ type Partition struct {
 //	from                                 split          to
 //	| head | block 2 | block 1 | block 0 |     tail     |
 //
-// The group firstBlock+k holds the blocks k to 0, and the group tail holds the positions [split, end). The head is
+// The group blocks[k] holds the blocks k to 0, and the group tail holds the positions [split, end). The head is
 // shorter than a block, and is added for each frame.
 //
 // The split depends only on the times in the frame. So does the rounding of the result, and the groups are merely a
 // cache: a new MovingFrame, as after a restart or in a backfill that begins elsewhere, gives the same bits.
 type MovingFrame struct {
 	acc        Accumulator
-	split, end int // split is 0 if the groups hold nothing
-	blocks     int // how many blocks are filled
+	split, end int     // split is 0 if the groups hold nothing
+	blocks     []int32 // ascending from firstBlock; blocks share a group if they select the same row
 
 	ctx    expr.Context // has no errors, because sums are widened
 	groups [blockRows]int32
@@ -86,7 +92,7 @@ func (m *MovingFrame) Value(p *Partition, from, to int, out *column.Column) erro
 	if split := p.findSplit(from, to); split != m.split || to < m.end {
 		m.split = split
 		m.end = split
-		m.blocks = 0
+		m.blocks = m.blocks[:0]
 		m.acc.Clear(tail)
 	}
 
@@ -100,7 +106,7 @@ func (m *MovingFrame) Value(p *Partition, from, to int, out *column.Column) erro
 	m.acc.Clear(wholeFrame)
 	m.add(wholeFrame, p, from, m.split-blocks*blockRows)
 	if blocks > 0 {
-		if err := m.acc.Merge(wholeFrame, m.acc, int32(firstBlock+blocks-1)); err != nil {
+		if err := m.acc.Merge(wholeFrame, m.acc, m.blocks[blocks-1]); err != nil {
 			return err
 		}
 	}
@@ -134,21 +140,26 @@ func (p *Partition) findSplit(from, to int) int {
 
 // fillBlocks makes sure that the n blocks before the split are filled.
 func (m *MovingFrame) fillBlocks(p *Partition, n int) error {
-	if n > m.blocks {
-		m.acc.Grow(firstBlock + n)
-	}
-
-	for ; m.blocks < n; m.blocks++ {
-		group := int32(firstBlock + m.blocks)
-		end := m.split - m.blocks*blockRows
+	for k := len(m.blocks); k < n; k++ {
+		group := int32(firstBlock)
+		if k > 0 {
+			group = m.blocks[k-1] + 1
+		}
+		end := m.split - k*blockRows
+		m.acc.Grow(int(group) + 1)
 		m.acc.Clear(group)
 		m.add(group, p, end-blockRows, end)
-		if m.blocks == 0 {
-			continue
+
+		switch s, selects := m.acc.(selector); {
+		case k == 0:
+		case selects && s.yields(group, m.acc, group-1):
+			group-- // A copy for each block could take far more memory than the frame.
+		default:
+			if err := m.acc.Merge(group, m.acc, group-1); err != nil {
+				return err
+			}
 		}
-		if err := m.acc.Merge(group, m.acc, group-1); err != nil {
-			return err
-		}
+		m.blocks = append(m.blocks, group)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package agg
 
 import (
 	"math/rand"
+	"strings"
 	"testing"
 
 	"signalbox/engine/column"
@@ -58,6 +59,33 @@ func TestWorkOfAMovingFrameDoesNotDependOnItsSize(t *testing.T) {
 			}
 			if perRow := counter.work / rows; perRow > blockRows {
 				t.Errorf("%s times: frames of %d rows take %d steps each", name, size, perRow)
+			}
+		}
+	}
+}
+
+func TestMovingFrameKeepsFewCopiesOfALongValue(t *testing.T) {
+	const rows, size = 1100, 1000
+	long := strings.Repeat("z", 100_000)
+	values := column.New(tStr, rows)
+	p := &Partition{}
+	for i := range rows {
+		values.Append(column.Str("a"))
+		p.Rows = append(p.Rows, int32(i))
+		p.Times = append(p.Times, int64(i))
+	}
+	values.Set(1023, column.Str(long)) // the last row before a split
+	p.Args = []*column.Column{values, values}
+
+	for _, c := range []aggCase{{name: "max", args: []any{tStr}}, {name: "max_by", args: []any{tStr, tStr}}, {name: "last", args: []any{tStr}}} {
+		fn, _ := c.bind(t)
+		moving := NewMovingFrame(fn)
+		for from := range rows - size {
+			if err := moving.Value(p, from, from+size, column.New(tStr, 1)); err != nil {
+				t.Fatal(err)
+			}
+			if copies := moving.Bytes() / len(long); copies > 6 {
+				t.Fatalf("%s: frame %d has %d copies", c.name, from, copies)
 			}
 		}
 	}
