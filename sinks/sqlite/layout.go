@@ -44,6 +44,7 @@ type layout struct {
 	migratesUpTo uint64 // a log index
 	movedTo      cursor
 
+	timeUnused  bool // the time column only places rows, so _signalbox_tables does not list it
 	timeChanges bool // under some definition of the table, a revision could change the time of a row
 
 	plain   plainState
@@ -81,7 +82,7 @@ func (t *table) layoutFields(f *codec.Fields) {
 	t.filledTo.fields(f)
 	f.Pass(&t.migrating, &t.migratesUpTo)
 	t.movedTo.fields(f)
-	f.Pass(&t.byTime, &t.timeChanges, (*uint8)(&t.plain), (*int64)(&t.copyFor))
+	f.Pass(&t.time, &t.timeUnused, &t.byTime, &t.timeChanges, (*uint8)(&t.plain), (*int64)(&t.copyFor))
 }
 
 // saveLayout stores the layout if it has changed.

@@ -93,6 +93,7 @@ func (s *Sink) beginMigration(tx *sql.Tx, t *table) error {
 	def := s.declared[strings.ToLower(t.name)]
 	if name := row.Escape(def.EventTime.Column); t.time == "" && def.EventTime.Column != "" && t.position(name) >= 0 {
 		t.time = name
+		t.timeUnused = true
 		if err := s.indexTime(tx, t); err != nil {
 			return err
 		}

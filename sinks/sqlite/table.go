@@ -324,6 +324,7 @@ func (s *Sink) ensureTable(tx *sql.Tx, t *sinks.Table) (*table, error) {
 		}
 	}
 
+	next.timeUnused = next.timeUnused && !want.usesTime()
 	next.retention = want.retention
 	next.period = want.period
 	next.device = want.device
@@ -332,7 +333,7 @@ func (s *Sink) ensureTable(tx *sql.Tx, t *sinks.Table) (*table, error) {
 	next.timeChanges = !next.byTime && (next.timeChanges || want.timeChanges)
 
 	// A new time column or retention makes the next prune due at once.
-	if next.time != have.time || next.retention != have.retention {
+	if next.time != have.time || next.timeUnused != have.timeUnused || next.retention != have.retention {
 		s.prunedAt = 0
 		return next, s.register(tx, next)
 	}
@@ -340,15 +341,18 @@ func (s *Sink) ensureTable(tx *sql.Tx, t *sinks.Table) (*table, error) {
 	return next, next.saveLayout(tx)
 }
 
+// usesTime reports whether rows may expire or leave the plain table.
+func (t *table) usesTime() bool { return t.retention >= 0 || t.compressAfter > 0 }
+
 // gainTime gives a table the time column of its definition. That changes the place of every row, so it waits until a
 // migration has ended. A plain table would need an index, so it waits until retention or compression needs the time.
 func (s *Sink) gainTime(tx *sql.Tx, t, want *table) error {
-	usesTime := t.columnar || want.retention >= 0 || want.compressAfter > 0
-	if !usesTime || t.migrating {
+	if t.migrating || !(t.columnar || want.usesTime()) {
 		return nil
 	}
 
 	t.time = want.time
+	t.timeUnused = true
 	if err := t.unplace(tx); err != nil {
 		return err
 	}
@@ -384,7 +388,12 @@ func (s *Sink) create(tx *sql.Tx, t *table) error {
 // register records a table with its retention and layout, in s.state and in the database.
 func (s *Sink) register(tx *sql.Tx, t *table) error {
 	s.state.tables[strings.ToLower(t.name)] = t
-	_, err := tx.Exec(`INSERT OR REPLACE INTO _signalbox_tables (name, time_column) VALUES (?, ?)`, t.name, t.time)
+
+	listed := t.time
+	if t.timeUnused {
+		listed = ""
+	}
+	_, err := tx.Exec(`INSERT OR REPLACE INTO _signalbox_tables (name, time_column) VALUES (?, ?)`, t.name, listed)
 	if err != nil {
 		return err
 	}
