@@ -266,7 +266,7 @@ func (s *scan) selectRows(src *source, d *directory, k candidate) error {
 		return err
 	}
 
-	if s.mayHaveExcepted(src) {
+	if s.mayHaveExcepted(src) && !s.selectsOnlyBefore(src, s.request.ExceptFrom) {
 		if err := s.load(d, k.chunk, idHigh, idLow); err != nil {
 			return err
 		}
@@ -280,6 +280,17 @@ func (s *scan) selectRows(src *source, d *directory, k candidate) error {
 		b.selected = ends(b.chunk, b.selected, device)
 	}
 	return nil
+}
+
+// selectsOnlyBefore reports whether the selected rows of the current chunk are known to be from before a time, where 0
+// stands for no time. It reads no column for that.
+func (s *scan) selectsOnlyBefore(src *source, time int64) bool {
+	b := &s.buffers
+	if time == 0 || s.schema.Time < 0 || !src.isTimed() || !b.loaded[s.schema.Time] {
+		return false
+	}
+	times := b.chunk.Cols[s.schema.Time].I64
+	return !slices.ContainsFunc(b.selected, func(i int32) bool { return times[i] >= time })
 }
 
 // selectCurrent deselects the deletions, and the rows that are outside the span, have expired or are hidden.
