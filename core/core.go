@@ -276,7 +276,8 @@ type parts struct {
 	// registered is the last LeaderReady item that this node has committed in its current term, or nil.
 	registered atomic.Pointer[fsm.LeaderReady]
 	// divergedAt is the entry at which this node noticed that its state differs from the leader's, or 0 if it does not.
-	divergedAt uint64
+	divergedAt   uint64
+	divergedFrom string // that leader
 	// previousCluster is the ID of the cluster whose data this cluster started from, as after a restore, or "".
 	previousCluster string
 

@@ -34,8 +34,9 @@ func (n *Node) resolveDivergence(ctx context.Context, p *parts) {
 		return
 	}
 
-	if p.divergedAt == 0 {
+	if p.divergedAt == 0 || p.divergedFrom != own.Leader {
 		p.divergedAt, _ = p.machine.Chain()
+		p.divergedFrom = own.Leader
 	}
 	self := members.Info{Hello: p.mux.Self(), Mismatch: own}
 	if maySetDataAside(self, p.members.OtherVoters(ctx), p.divergedAt) {
@@ -81,6 +82,12 @@ func outvotes(voters []members.Info) (_ members.Info, found bool) {
 // maySetDataAside reports whether a diverged follower may set its data aside now. noticed is the entry at which it
 // noticed the divergence.
 func maySetDataAside(self members.Info, others []members.Info, noticed uint64) bool {
+	// After a transfer of the leadership, the new leader may have this node's state. Its first check will tell.
+	madeTheCheck := func(a members.Info) bool { return a.Leads && a.Name == self.Mismatch.Leader }
+	if !slices.ContainsFunc(others, madeTheCheck) {
+		return false
+	}
+
 	if _, outvoted := outvotes(append(slices.Clone(others), self)); outvoted {
 		return false
 	}

@@ -35,6 +35,7 @@ func (m *Machine) Check() Item {
 // the feature level began, so two nodes with the same Index and Chain have the same state.
 type Mismatch struct {
 	Index, Chain uint64 // an entry, and this node's chain after it
+	Leader       string // the node that made the check
 	At           int64  // the time of the check, µs of tick time
 	Problem      string // "" if no check has failed
 	Over         bool   // a later check has matched, or a snapshot has replaced the state
@@ -70,7 +71,7 @@ func (m *Machine) compareChain(d []byte) {
 			m.opts.Diverged(problem)
 		}
 	}
-	m.mismatch = Mismatch{Index: mine.index, Chain: mine.chain, At: m.st.tick, Problem: problem}
+	m.mismatch = Mismatch{Index: mine.index, Chain: mine.chain, Leader: m.st.leader, At: m.st.tick, Problem: problem}
 }
 
 // diverged describes the current divergence from the leader, or returns "" if there is none.
