@@ -121,7 +121,10 @@ func (p *pipeline) startOn(t *testing.T, settings ...string) {
 	if p.lan != nil {
 		broker = "tcp://" + p.lan.relay(strings.TrimPrefix(broker, "tcp://"))
 	}
-	p.startCores(sinkConfig(broker, p.cassandra) + "sqlite: {plain_copy: true}\n" + strings.Join(settings, ""))
+	if p.older == "" { // earlier releases refuse the key
+		settings = append(settings, "sqlite: {plain_copy: true}\n")
+	}
+	p.startCores(sinkConfig(broker, p.cassandra) + strings.Join(settings, ""))
 	unrepaired := strings.Replace(bus.Pipeline, "key 'bus_id'", "key 'bus_id', late_data 'report'", 1) // the oracle leaves out late rows
 	example := cmp.Or(p.example, &busExample{pipeline: unrepaired, vehicleTypes: bus.VehicleTypes})
 	p.apply(p.write("pipeline.sql", example.pipeline), p.write("revised.sql", revised),

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -37,6 +38,14 @@ func upgrade(t *testing.T, from release) {
 		t.Helper()
 		x.signal(syscall.SIGTERM)
 		x.bin = filepath.Join(dir, filepath.Base(x.bin))
+
+		// The test reads results.db with SQL, so it takes the upgrade step for that.
+		const plainCopy = "--sqlite-plain-copy=true"
+		x.args = slices.DeleteFunc(x.args, func(arg string) bool { return arg == plainCopy })
+		if dir != p.older && slices.Contains(p.cores, x) {
+			x.args = append(x.args, plainCopy)
+		}
+
 		x.start()
 		p.everybodyReady(t)
 		p.untilApplied(600)
