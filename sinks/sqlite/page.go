@@ -38,6 +38,7 @@ type page struct {
 // partition in which it ends as far as possible.
 func (s *scan) page(ctx context.Context, start cursor, limit int) (page, error) {
 	defer s.close()
+	s.otherTime = 0 // cursors are places
 
 	if !start.placed && s.hasTimelessPlain() {
 		reader, err := s.openTimeless(ctx, start.id, limit)

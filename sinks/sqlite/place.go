@@ -57,13 +57,17 @@ func (t *table) places(rows *column.Batch) []int64 {
 	if at := t.position(row.Index); at >= 0 {
 		indexes = rows.Cols[at]
 	}
+	return placesOf(times, indexes, rows.Len)
+}
 
+// placesOf returns the places of n rows with these times and log indexes. Either column may be nil.
+func placesOf(times, indexes *column.Column, n int) []int64 {
 	tooEarly := func(time int64) bool { return time < firstTimed }
 	if times != nil && !times.HasNulls() && !slices.ContainsFunc(times.I64, tooEarly) {
 		return times.I64
 	}
 
-	places := make([]int64, rows.Len)
+	places := make([]int64, n)
 	for i := range places {
 		switch {
 		case times != nil && !times.IsNull(i):

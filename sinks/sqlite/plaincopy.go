@@ -103,12 +103,17 @@ func (t *table) endCopy(tx *sql.Tx) error {
 	return t.renamePlain(tx, plainHidden)
 }
 
+// isDraining reports whether the plain table only waits to be emptied and dropped.
+func (t *table) isDraining() bool {
+	return !t.hasUnmovedRows() && t.plain != plainAbsent && t.copyFor == 0
+}
+
 // copyStep returns what the plain copy of a migrated table needs next, or nil.
 func (s *Sink) copyStep(ctx context.Context, t *table) step {
 	wanted := s.wantedCopy(t)
 	sinceTrim := s.opt.Now().Sub(t.trimmedAt).Abs()
 	switch {
-	case t.plain != plainAbsent && t.copyFor == 0:
+	case t.isDraining():
 		return func(tx *sql.Tx, _ *native) (int, error) { return s.drainPlain(tx, t) }
 	case t.copyFor != wanted:
 		return func(tx *sql.Tx, _ *native) (int, error) { return 0, s.resizeCopy(tx, t, wanted) }
@@ -174,6 +179,17 @@ func (s *Sink) trimCopy(tx *sql.Tx, t *table) (int, error) {
 
 // drainPlain deletes some rows of a hidden table, and drops it once it is empty. Dropping it at once could take minutes.
 func (s *Sink) drainPlain(tx *sql.Tx, t *table) (int, error) {
+	// With an index on the time, either that or the table would be changed in random order.
+	var index string
+	const find = `SELECT coalesce(max(name), '') FROM pragma_index_list(?) WHERE name GLOB '_time_*'`
+	if err := tx.QueryRow(find, t.plainName()).Scan(&index); err != nil {
+		return 0, err
+	}
+	if index != "" {
+		_, err := tx.Exec("DROP INDEX " + quote(index))
+		return s.sizes.step, err
+	}
+
 	deleted, err := t.deletePlainRows(tx, plainQuery{where: "true"}, s.sizes.step)
 	if err != nil || deleted > 0 {
 		return deleted, err
@@ -209,10 +225,16 @@ func (t *table) plainBetween(s span) (condition string, after, before any) {
 	return quote(t.time) + " > ? AND " + quote(t.time) + " < ?", t.textAfter(max(s.oldest, firstTime) - 1), t.textAfter(s.newest)
 }
 
+// readsPlainByID reports whether all plain rows are read like those without a time. Rows of one place are otherwise
+// read together, and a table that stays plain may have millions for one date.
+func (t *table) readsPlainByID() bool {
+	return t.time == "" || (!t.columnar && t.typeOf(t.time) != timestampText && t.period >= coarsePeriod)
+}
+
 // plainTimeless returns an SQL condition for the plain rows without a time.
 func (t *table) plainTimeless() string {
 	switch {
-	case t.time == "":
+	case t.readsPlainByID():
 		return "true"
 	case t.byTime:
 		return quote(t.time) + " = ''"

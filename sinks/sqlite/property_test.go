@@ -168,7 +168,11 @@ func (x *trial) randomChanges() sinks.Batch {
 		}
 
 		for _, f := range x.def.Schema.Fields[2:] {
-			values = append(values, randomValue(x.rng, f.Type))
+			value := randomValue(x.rng, f.Type)
+			if f.Type.Kind == column.Timestamp && x.rng.IntN(4) > 0 {
+				value = column.I64(at + x.rng.Int64N(10)*x.tick())
+			}
+			values = append(values, value)
 		}
 		addRow(&b, id, deleted, values...)
 	}
@@ -423,6 +427,46 @@ func (x *trial) checkRows(p engine.Past) error {
 	return nil
 }
 
+// checkOtherTime asks for the rows in the order of any timestamp, which need not be the table's time.
+func (x *trial) checkOtherTime() error {
+	at := x.rng.IntN(len(x.def.Schema.Fields))
+	f := x.def.Schema.Fields[at]
+	if t := x.state.tables["t"]; f.Type.Kind != column.Timestamp || t.isConverted(t.position(f.Name)) {
+		return nil
+	}
+
+	p := askAll(x.def)
+	p.Time = f.Name
+	p.Backwards = x.rng.IntN(2) == 0
+	p.From = []int64{math.MinInt64, x.randomTime()}[x.rng.IntN(2)]
+	isWanted := func(d column.Datum) bool { return !d.Null && d.I >= max(p.From, firstTime) && d.I <= lastTime }
+
+	var got, want []int64
+	p.Use = func(part *column.Batch, _ []engine.RowID) bool {
+		for i := range part.Len {
+			if d := part.Cols[at].Datum(i); isWanted(d) {
+				got = append(got, d.I)
+			}
+		}
+		return true
+	}
+	x.must(p.Read(x.History))
+
+	for _, r := range x.rows {
+		if isWanted(r.values[at]) {
+			want = append(want, r.values[at].I)
+		}
+	}
+	slices.Sort(want)
+	if p.Backwards {
+		slices.Reverse(want)
+	}
+	if !slices.Equal(got, want) {
+		return fmt.Errorf("in the order of %s, backwards %v:\n got %v\nwant %v", f.Name, p.Backwards, got, want)
+	}
+	return nil
+}
+
 // checkPages reads the table in pages, as a resend does while the background work continues.
 func (x *trial) checkPages() error {
 	p := askAll(x.def)
@@ -524,7 +568,7 @@ func (x *trial) check() error {
 	if x.rng.IntN(8) == 0 {
 		return x.checkPages()
 	}
-	return nil
+	return x.checkOtherTime()
 }
 
 func (x *trial) run() error {

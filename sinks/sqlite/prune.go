@@ -148,7 +148,7 @@ func (t *table) expire(tx *sql.Tx, before int64, maxRows int) (more bool, err er
 		return false, err
 	}
 	more, err = t.expirePartitions(tx, before)
-	if err != nil || t.plain == plainAbsent {
+	if err != nil || t.plain == plainAbsent || t.isDraining() {
 		return more, err
 	}
 

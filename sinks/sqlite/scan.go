@@ -46,6 +46,10 @@ type scan struct {
 
 	readsPlain, readsColumns bool
 
+	// otherTime is the position of the timestamp that orders the answer, if that is not the time of the table, and
+	// otherwise 0. A join, for example, has the times of both its sides.
+	otherTime int
+
 	pending []source // in order, once eachStretch has begun
 	readers []*plainReader
 	overlay overlay
@@ -87,6 +91,9 @@ func newScan(p engine.Past, chunks *chunkStore) (*scan, bool) {
 
 		if s.comparesAlike(f, at) {
 			s.addFilters(i, at)
+			if f.Name == p.Time && have == timestampText && at != s.schema.Time {
+				s.otherTime = at
+			}
 		}
 		if !s.needs(f) {
 			at = -1
@@ -181,6 +188,12 @@ func (s *scan) open(ctx context.Context) error {
 	for i, d := range s.table.deltas {
 		if d.overlaps(s.span) {
 			s.pending = append(s.pending, source{partition: d.partition, rank: i + 1, deletes: d.deletes})
+		}
+	}
+
+	for i := range s.pending {
+		if err := s.findReach(&s.pending[i]); err != nil {
+			return err
 		}
 	}
 	return s.loadOverlay()

@@ -53,6 +53,10 @@ func (s *scan) collect(src *source) (*column.Batch, error) {
 		used = s.marks(append(s.table.placePositions(src.span), s.table.tiePositions()...)...)
 	}
 
+	if s.otherTime != 0 {
+		used[s.otherTime] = true
+	}
+
 	rows := &column.Batch{Schema: s.schema, Cols: make([]*column.Column, len(used))}
 	for at, f := range s.schema.Fields {
 		if !used[at] && !s.wanted[at] {

@@ -97,6 +97,9 @@ func (s *scan) mayBeHidden(src *source) bool {
 // mayTie reports whether another source may have rows with the same place as those of src. Below feature level 10,
 // plain rows never share a place with a partition.
 func (s *scan) mayTie(src *source) bool {
+	if s.otherTime != 0 {
+		return true
+	}
 	meetsOlder := src.rank > 0 && len(s.overlay.places[src.rank-1]) > 0
 	return meetsOlder || s.meetsNewerChange(src) || (s.readsPlain && s.table.columnar)
 }

@@ -18,17 +18,46 @@ type source struct {
 	rank    int // see keySet
 	deletes bool
 
-	// plain is set for plain rows, which are read in parts. The span is then that of the remaining rows.
+	// plain is set for plain rows, which are read in parts.
 	plain *plainReader
+	// reach is where the remaining rows lie in the order of the answer. Rows whose scan.otherTime is NULL may lie outside.
+	reach span
 }
 
 // isUnplaced reports whether the chunks of a delta were sorted before the table had its time; see table.unplace.
 func (src *source) isUnplaced() bool { return src.rank > 0 && src.span == everywhere }
 
+// findReach sets the reach of a partition or a delta.
+func (s *scan) findReach(src *source) error {
+	if src.plain != nil {
+		return nil
+	}
+	src.reach = src.span
+	if s.otherTime == 0 {
+		return nil
+	}
+
+	d, err := s.directory(src.partition)
+	if err != nil {
+		return err
+	}
+	stats, err := s.statistics(d, s.marks(s.otherTime))
+	if err != nil {
+		return err
+	}
+
+	src.reach = span{firstTimed, firstTimed}
+	if least, most := stats.Cols[s.otherTime].Extremes(); least >= 0 {
+		times := stats.Cols[s.otherTime].I64
+		src.reach = span{max(times[least], firstTimed), max(times[most], firstTimed)}
+	}
+	return nil
+}
+
 // run holds the selected rows of a source, or of one part of it.
 type run struct {
 	rows   *column.Batch
-	places []int64
+	places []int64 // in the order of the answer: see scan.otherTime
 	order  []int32 // the rows that have not been passed on, in ascending order
 }
 
@@ -42,16 +71,16 @@ type stretch struct {
 // beginning returns the place at which the scan enters a source.
 func (s *scan) beginning(src *source) int64 {
 	if s.request.Backwards {
-		return src.newest
+		return src.reach.newest
 	}
-	return src.oldest
+	return src.reach.oldest
 }
 
 func (s *scan) compareSources(a, b source) int {
 	if s.request.Backwards {
-		return cmp.Compare(b.newest, a.newest)
+		return cmp.Compare(b.reach.newest, a.reach.newest)
 	}
-	return cmp.Compare(a.oldest, b.oldest)
+	return cmp.Compare(a.reach.oldest, b.reach.oldest)
 }
 
 // eachStretch passes all selected rows of the pending sources to use. A stretch is valid only during the call.
@@ -109,13 +138,17 @@ func (s *scan) loadNext() (r run, err error) {
 
 	r.places = s.table.places(r.rows)
 	r.order = batch.AppendOrdinals(nil, r.rows.Len)
-	if src.plain == nil && !src.isUnplaced() {
+	if unmoved := s.plainSpan(); src.plain != nil {
+		r.order = slices.DeleteFunc(r.order, func(i int32) bool { return !unmoved.holds(r.places[i]) })
+	}
+
+	if s.otherTime != 0 {
+		r.places = placesOf(r.rows.Cols[s.otherTime], nil, r.rows.Len)
+	}
+	if src.plain == nil && !src.isUnplaced() && s.otherTime == 0 {
 		s.sorter.sort(r.order, r.places)
 	} else {
 		s.sorter.sort(r.order, append([][]int64{r.places}, sortKeys(r.rows, s.table.tiePositions())...)...)
-	}
-	if src.plain != nil {
-		r.order = within(r.order, r.places, s.plainSpan())
 	}
 
 	if src.plain == nil || src.plain.done {
@@ -125,10 +158,10 @@ func (s *scan) loadNext() (r run, err error) {
 
 	// The rest of the plain rows begins with the place of the last row that was read.
 	last := r.places[r.rows.Len-1]
-	if s.request.Backwards && src.holds(last) {
-		src.newest = last
-	} else if src.holds(last) {
-		src.oldest = last
+	if s.request.Backwards && src.reach.holds(last) {
+		src.reach.newest = last
+	} else if src.reach.holds(last) {
+		src.reach.oldest = last
 	}
 	for p := s.pending; len(p) > 1 && s.compareSources(p[0], p[1]) > 0; p = p[1:] {
 		p[0], p[1] = p[1], p[0]

@@ -6,6 +6,7 @@ import (
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/sinks/row"
 )
 
@@ -24,7 +25,10 @@ func (s *scan) plainSpan() span {
 func (s *scan) openPlain(ctx context.Context) error {
 	t := s.table
 	wanted := s.plainSpan()
-	if !s.readsPlain || t.time == "" || wanted.isEmpty() {
+	if s.readsPlain && s.otherTime != 0 {
+		return s.openPlainByOtherTime(ctx)
+	}
+	if !s.readsPlain || t.readsPlainByID() || wanted.isEmpty() {
 		return nil
 	}
 
@@ -41,17 +45,33 @@ func (s *scan) openPlain(ctx context.Context) error {
 		return nil
 	}
 	sorted.and(t.plainBetween(wanted))
-	sorted.order = quote(t.time)
-	if s.request.Backwards {
-		sorted.order += " DESC"
-	}
+	sorted.order = s.orderBy(t.time)
 	return s.addPlain(ctx, sorted, wanted, firstPart)
+}
+
+// openPlainByOtherTime adds all plain rows to the pending sources. SQLite sorts them, on disk if necessary.
+func (s *scan) openPlainByOtherTime(ctx context.Context) error {
+	t := s.table
+	q := s.plainQuery()
+	q.used[s.otherTime] = true
+	if moved := t.movedTo.id; len(moved) > 0 {
+		q.and("NOT ("+t.plainTimeless()+" AND "+row.ID+" <= ?)", moved)
+	}
+	q.order = s.orderBy(t.columnAt(s.otherTime).Name)
+	return s.addPlain(ctx, q, span{firstTime, lastTime}, firstPart)
+}
+
+func (s *scan) orderBy(name string) string {
+	if s.request.Backwards {
+		return quote(name) + " DESC"
+	}
+	return quote(name)
 }
 
 func (s *scan) addPlain(ctx context.Context, q plainQuery, places span, firstRows int) error {
 	reader, err := s.openReader(ctx, q, firstRows)
 	if err == nil {
-		s.pending = append(s.pending, source{span: places, plain: reader})
+		s.pending = append(s.pending, source{reach: places, plain: reader})
 	}
 	return err
 }
@@ -76,7 +96,7 @@ func (s *scan) close() {
 // hasTimelessPlain reports whether the scan may have to read plain rows without a time. These are not read in order of
 // place, for which SQLite has no index, but in order of ID.
 func (s *scan) hasTimelessPlain() bool {
-	return s.readsPlain && !s.table.movedTo.placed && !s.isTimed()
+	return s.readsPlain && !s.table.movedTo.placed && !s.isTimed() && s.otherTime == 0
 }
 
 // openTimeless returns a reader of the plain rows without a time whose ID is above after.
@@ -149,6 +169,12 @@ func (s *scan) addCondition(q *plainQuery, f batch.Range) {
 	case column.BigInt:
 		lo, hi := f.Hull()
 		q.and("+"+quote(field.Name)+" BETWEEN ? AND ?", lo, hi)
+	case column.Timestamp:
+		// Years outside 0 to 9999 sort before all others.
+		if lo, hi := f.Hull(); f.Column == s.otherTime && lo >= firstTime {
+			name := "+" + quote(field.Name)
+			q.and("("+name+" < '0' OR "+name+" BETWEEN ? AND ?)", text.Timestamp(min(lo, lastTime)), text.Timestamp(min(hi, lastTime)))
+		}
 	case column.String:
 		var values []any
 		for _, x := range f.Intervals {
