@@ -46,6 +46,7 @@ type layout struct {
 
 	timeUnused  bool // the time column only places rows, so _signalbox_tables does not list it
 	timeChanges bool // under some definition of the table, a revision could change the time of a row
+	gainedTime  bool // the table had rows before it had its time column
 
 	plain   plainState
 	copyFor time.Duration // how long the plain table keeps rows; 0 if it is no copy
@@ -82,7 +83,8 @@ func (t *table) layoutFields(f *codec.Fields) {
 	t.filledTo.fields(f)
 	f.Pass(&t.migrating, &t.migratesUpTo)
 	t.movedTo.fields(f)
-	f.Pass(&t.time, &t.timeUnused, &t.byTime, &t.timeChanges, (*uint8)(&t.plain), (*int64)(&t.copyFor))
+	f.Pass(&t.time, &t.timeUnused, &t.byTime, &t.timeChanges, &t.gainedTime)
+	f.Pass((*uint8)(&t.plain), (*int64)(&t.copyFor))
 }
 
 // saveLayout stores the layout if it has changed.

@@ -44,7 +44,7 @@ const coarsePeriod = 10 * time.Minute
 // rows of such a period would have one place, and a partition cannot be split within a place.
 func (s *Sink) staysPlain(t *table) bool {
 	def, known := s.declared[strings.ToLower(t.name)]
-	isPerReading := !known || (def.AppendOnly && len(def.Key) == 0)
+	isPerReading := !known || len(def.Key) == 0
 	return isPerReading && t.period >= coarsePeriod
 }
 
@@ -64,7 +64,7 @@ func (s *Sink) plainFormStep(ctx context.Context, t *table) (step, error) {
 		return nil, err
 	case !old.isEmpty():
 		return func(tx *sql.Tx, _ *native) (int, error) { return s.compress(ctx, tx, t, old) }, nil
-	case t.compressAfter <= 0 && len(t.partitions) > 0:
+	case !s.compresses(t) && len(t.partitions) > 0:
 		return func(tx *sql.Tx, n *native) (int, error) { return s.chunksOf(tx, t).decompress(n) }, nil
 	case t.filling:
 		return func(tx *sql.Tx, n *native) (int, error) { return s.fillPlain(ctx, tx, n, t) }, nil
@@ -158,6 +158,9 @@ func (s *Sink) migrate(ctx context.Context, tx *sql.Tx, t *table) (int, error) {
 // deletePage deletes the plain rows of the page between two cursors.
 func (t *table) deletePage(tx *sql.Tx, from, to cursor) error {
 	switch {
+	case to.placed && !t.byTime:
+		// These rows are spread over the whole table, so each would cost a page of the file. drainPlain deletes them.
+		return nil
 	case from.placed:
 		return t.deletePlainIn(tx, span{from.place, to.place - 1})
 	case to.placed:
@@ -178,10 +181,15 @@ func (t *table) deletePlainIn(tx *sql.Tx, places span) error {
 	return err
 }
 
+// compresses reports whether a table that has not begun to migrate moves its old rows into partitions.
+func (s *Sink) compresses(t *table) bool {
+	return t.compressAfter > 0 && !(s.opt.PlainCopy && s.storesColumns())
+}
+
 // dueForCompression returns the span of the plain rows that are older than compress_after. It is empty while they wait
 // for further ones.
 func (s *Sink) dueForCompression(t *table) (span, error) {
-	if t.compressAfter <= 0 || t.typeOf(t.time) != timestampText {
+	if !s.compresses(t) || t.typeOf(t.time) != timestampText {
 		return nowhere, nil
 	}
 

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -114,5 +115,34 @@ func TestMigrationWaitsForTheDefinitionsAndForTheCursor(t *testing.T) {
 	s.settle()
 	if got := fmt.Sprint(s.count(askAll(def)), " ", s.shown()); !strings.HasPrefix(got, "10001 ") || !strings.Contains(got, "no such") {
 		t.Errorf("after the migration: %s", got)
+	}
+}
+
+func TestAStepOfTheMigrationWritesFewPages(t *testing.T) {
+	for _, key := range [][]string{{"time", "dev"}, nil} {
+		sizes := defaultSizes
+		sizes.step = 500
+		s := newStore(t, sizes)
+		s.level = plainLevel
+		def := readings()
+		def.Key = key
+		b := sinks.Batch{Table: def}
+		for i := range int64(50_000) {
+			addRow(&b, uint64(i), false, column.I64(epoch+i), column.Str("d"))
+		}
+		s.write(b)
+		s.must(s.Prepare(t.Context(), []sinks.Table{def}))
+
+		s.level = feature.NewestLevel
+		for range 2 { // the beginning, and the first page
+			s.exec("PRAGMA wal_checkpoint(TRUNCATE); PRAGMA wal_autocheckpoint = 0")
+			_, err := s.maintainTable(t.Context(), s.state.tables["t"])
+			s.must(err)
+		}
+		wal, err := os.Stat(s.opt.Path + "-wal")
+		s.must(err)
+		if wal.Size() > 500_000 {
+			t.Errorf("key %v: moving about 500 rows writes %d bytes", key, wal.Size())
+		}
 	}
 }

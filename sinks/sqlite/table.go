@@ -353,10 +353,16 @@ func (s *Sink) gainTime(tx *sql.Tx, t, want *table) error {
 
 	t.time = want.time
 	t.timeUnused = true
+	t.gainedTime = true
 	if err := t.unplace(tx); err != nil {
 		return err
 	}
 	return s.indexTime(tx, t)
+}
+
+// wasRetimed reports whether an edit may have left rows with another time than the query gives them now.
+func (t *table) wasRetimed() bool {
+	return !t.byTime && (t.gainedTime || t.isConverted(t.position(t.time)))
 }
 
 // indexTime lets SQLite find the oldest rows of a plain table that is not stored in time order.

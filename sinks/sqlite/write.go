@@ -141,8 +141,12 @@ func (s *Sink) writeRows(tx *sql.Tx, n *native, batches []*sinks.Batch) error {
 func (t *table) changesOf(batches []*sinks.Batch) *changeSet {
 	changes := t.newChangeSet(t.storedRows(batches))
 
-	// The place of a row without a time changes with each revision. A deletion may also leave out the time.
-	changes.moves = changes.moves || t.timeChanges || !changes.spanOf(changes.order).isTimed()
+	// The place of a row without a time changes with each revision. A deletion may also leave out the time. A job may
+	// give a row the time that it lacked when it was stored.
+	onlyAppends := !slices.ContainsFunc(batches, func(b *sinks.Batch) bool { return b.OfJob || !b.Table.AppendOnly })
+	retimes := t.wasRetimed() && slices.ContainsFunc(batches, func(b *sinks.Batch) bool { return b.OfJob })
+	revisesTimeless := !onlyAppends && !changes.spanOf(changes.order).isTimed()
+	changes.moves = changes.moves || t.timeChanges || retimes || revisesTimeless
 
 	// A job that deletes rows may be a forget, after which no backup may have them.
 	changes.urgent = slices.ContainsFunc(batches, func(b *sinks.Batch) bool { return b.OfJob && slices.Contains(b.Deleted, true) })
