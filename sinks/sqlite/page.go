@@ -57,6 +57,7 @@ func (s *scan) page(ctx context.Context, start cursor, limit int) (page, error) 
 
 	if start.placed {
 		s.oldest = max(s.oldest, start.place)
+		s.resumes = true
 	}
 	if err := s.open(ctx); err != nil {
 		return page{}, err

@@ -44,6 +44,9 @@ type scan struct {
 	top     *batch.Top    // its columns are positions; may be nil
 	span                  // the places of the rows that may pass the filters
 
+	// resumes is set if the span begins at a cursor. Otherwise the filters reject all timed rows outside it.
+	resumes bool
+
 	readsPlain, readsColumns bool
 
 	// otherTime is the position of the timestamp that orders the answer, if that is not the time of the table, and

@@ -309,7 +309,7 @@ func (s *scan) selectCurrent(src *source, d *directory, k chunk) error {
 		b.selected = slices.DeleteFunc(b.selected, func(i int32) bool { return b.chunk.Cols[at].IsNull(int(i)) })
 	}
 
-	checksPlaces := src.trimmed || !s.covers(src.span)
+	checksPlaces := src.trimmed || (!s.covers(src.span) && (s.resumes || !src.isTimed()))
 	mayBeHidden := s.mayBeHidden(src)
 	var places []int64
 	if checksPlaces || (mayBeHidden && t.byTime) {
