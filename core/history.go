@@ -12,6 +12,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/cluster/rescue"
 	"signalbox/core/history"
+	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
 	"signalbox/internal/disk"
@@ -80,31 +81,46 @@ func (n *Node) sweepHistory(ctx context.Context, s *history.Store) {
 }
 
 // compactHistory converts row blocks to columnar blocks, once the feature level rules out a rollback to a release that
-// cannot read those. It pauses while over three quarters of the memory limit are in use.
+// cannot read those. It also lets the store write large frames directly as such blocks. Both pause while over three
+// quarters of the memory limit are in use.
 func (n *Node) compactHistory(ctx context.Context, p *parts) {
-	c := history.Compaction{Keys: func(stream string) []string {
-		for _, t := range p.machine.Tables() {
-			if t.Kind == ddl.KindStream && strings.EqualFold(t.Name, stream) {
-				return t.Entity
-			}
-		}
-		return nil
-	}}
+	var c history.Compaction
+	var keysVersion uint64 // of the declarations that c.Keys was made from
 
 	for wait := sweepEvery; routine.Pause(ctx, wait); {
 		wait = sweepEvery
 		used, limit := n.memory.Use()
 		if !feature.At(p.machine.Level()).Has(feature.ColumnarHistory) || (limit > 0 && used > limit/4*3) {
+			p.history.WriteDirectly(nil)
 			continue
 		}
 
+		if version := p.machine.Version(); c.Keys == nil || version != keysVersion {
+			c.Keys = streamKeys(p.machine.Tables())
+			keysVersion = version
+		}
 		c.Values = int(min(history.DefaultBlockValues, limit/memoryPerBlockValue))
+		p.history.WriteDirectly(&c)
+
 		if found, err := compactOnce(ctx, p.history, c); err != nil && ctx.Err() == nil {
 			n.log.Warn(fmt.Sprintf("history: cannot compact a file, trying again in %s: %v", sweepRetry, err))
 			wait = sweepRetry
 		} else if found {
 			wait = 0
 		}
+	}
+}
+
+// streamKeys returns a Compaction.Keys for a copy of the catalog. History's writer must not ask the state machine, which
+// may hold its lock while it waits for that writer.
+func streamKeys(tables []engine.TableInfo) func(stream string) []string {
+	return func(stream string) []string {
+		for _, t := range tables {
+			if t.Kind == ddl.KindStream && strings.EqualFold(t.Name, stream) {
+				return t.Entity
+			}
+		}
+		return nil
 	}
 }
 

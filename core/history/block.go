@@ -39,6 +39,8 @@ type block struct {
 	// frames holds the large frames as they arrived, concatenated.
 	frames []byte
 	groups []*group
+	// decoded is nil unless the block may be written directly as columns. See direct.go.
+	decoded *decodedFrames
 
 	// These four fields are stored in the head, which describes them.
 	streams  []Span
@@ -189,6 +191,9 @@ func (b *block) batch(x *engine.StreamBatch, frame []byte) {
 		}
 		b.frames = append(b.frames, frame...)
 		b.bytes += len(frame)
+		if b.decoded != nil {
+			b.decoded.add(x.Rows, len(frame))
+		}
 	} else {
 		m.group = b.group(schema)
 		m.size = int32(rows.Len())

@@ -57,6 +57,14 @@ func (b *builder) take(e encoded, g Gap, forgotten []Forgotten) error {
 	return err
 }
 
+// takePending adds all of a block that is in memory, without changing it.
+func (b *builder) takePending(src *block) error {
+	b.deltas = b.deltas || src.deltas
+	b.changeSizes = b.changeSizes || src.changeSizes
+	b.tables = append(b.tables, src.tables...)
+	return b.appendBlock(src.frozen(), src.streams)
+}
+
 // appendEntries adds the entries of a gap batch by batch.
 func (b *builder) appendEntries(v *View, g Gap) error {
 	return v.Entries(Ask{After: g.After}, func(in *engine.Input) error {
@@ -92,6 +100,7 @@ func (b *builder) appendBlock(src *block, spans []Span) error {
 	// Translate the group and the origin of each batch to the indexes of the new block.
 	var piece part
 	frames := src.frames
+	nextFrame := 0
 	origins := slices.Repeat([]int32{-1}, len(src.origins)) // index in b.origins, or -1 until it is needed
 	b.batches = lists.Reserve(b.batches, len(src.batches))
 	for _, m := range src.batches {
@@ -102,11 +111,15 @@ func (b *builder) appendBlock(src *block, spans []Span) error {
 			}
 			m.group = numbers[m.group]
 		} else {
-			rows, err := b.decoder.Frame(frames[:m.size], &wire.FrameBuffer{}, nil)
-			if err != nil {
-				return err
+			rows := src.decoded.frame(nextFrame)
+			if rows == nil {
+				var err error
+				if rows, err = b.decoder.Frame(frames[:m.size], &wire.FrameBuffer{}, nil); err != nil {
+					return err
+				}
 			}
 			frames = frames[m.size:]
+			nextFrame++
 			m.group = b.adopt(rows)
 			m.size = int32(rows.Len)
 		}

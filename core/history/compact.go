@@ -31,6 +31,11 @@ const (
 	sealValues = 10
 )
 
+// blockCost returns the size of a block in the unit of Compaction.Values. bytes is its size in the row format.
+func blockCost(values, bytes, batches, entries int) int {
+	return max(values, bytes/bytesPerValue, batches*valuesPerBatch, entries*valuesPerEntry)
+}
+
 // minCompactedImport is the number of imported readings from which they are compacted without waiting for more.
 const minCompactedImport = 8 * pageRows
 
@@ -123,8 +128,8 @@ func (s *Store) noteImported(in *engine.Input) {
 	}
 }
 
-// nextToCompact returns the next file to compact, or nil, and the file before it if that one is columnar. A file whose
-// compaction has failed waits for those with fewer failures.
+// nextToCompact returns the next file to compact, or nil, and the file before it if that one can take its blocks. A file
+// whose compaction has failed waits for those with fewer failures.
 func (s *Store) nextToCompact() (v *View, previous, next *segment) {
 	s.disk.Lock()
 	defer s.disk.Unlock()
@@ -140,11 +145,20 @@ func (s *Store) nextToCompact() (v *View, previous, next *segment) {
 		}
 		previous = nil
 		next = seg
-		if i > 0 && !s.segments[i-1].rowBlocks && s.segments[i-1].path != s.path(SavedAs) {
+		if i > 0 && s.canTake(s.segments[i-1], seg) {
 			previous = s.segments[i-1]
 		}
 	}
 	return s.view(), previous, next
+}
+
+// canTake reports whether to is a sealed columnar file with room for the blocks of from that are columnar already. The
+// caller holds s.disk and s.mu.
+func (s *Store) canTake(to, from *segment) bool {
+	if to == s.active || to.rowBlocks || to.path == s.path(SavedAs) {
+		return false
+	}
+	return to.size+from.size-from.rowBytes < s.fileBytes()
 }
 
 // moveInto lets fill append the replacement of the file old to the preceding file, to, and then deletes old. This keeps
@@ -208,7 +222,7 @@ func (v *View) compactFirst(blocks []*blockRef, c Compaction) (e encoded, n int,
 	b := newBuilder(blocks[0].head.after)
 	bytes := 0
 	for _, x := range blocks {
-		values := max(b.bytes, bytes/bytesPerValue, len(b.batches)*valuesPerBatch, len(b.entries)*valuesPerEntry)
+		values := blockCost(b.bytes, bytes, len(b.batches), len(b.entries))
 		if n > 0 && (!isRowBlock(x) || x.head.after != b.last() || values >= c.Values) {
 			break
 		}

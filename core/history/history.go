@@ -28,6 +28,7 @@ import (
 //   - Log time is the time of an entry (engine.Input.Time). Event time is the timestamp of a reading.
 //   - A block holds consecutive entries, and its head summarizes it. A segment is a file of blocks.
 //   - Blocks are written in the row format (encode.go). Compaction converts them to the columnar format (columnar.go).
+//     Large frames can skip the row format (direct.go).
 //   - A horizon is the newest reading of a stream that history no longer has. See absence.go.
 //   - A tombstone (Forgotten) hides readings at once, and a sweep later removes them from the files. See sweep.go.
 
@@ -99,7 +100,7 @@ type Store struct {
 
 	// mu guards all the remaining fields.
 	mu sync.Mutex
-	// changed signals a change of pending, syncWanted, synced, stalled or closed.
+	// changed signals a change of pending, due, direct, syncWanted, synced, stalled or closed.
 	changed sync.Cond
 
 	// applied is the position of the state machine. It is less than last while the log is replayed.
@@ -122,6 +123,10 @@ type Store struct {
 	// failure is the error of the last write. Unlike stalled, it stays set during a retry.
 	failure error
 
+	// direct is the argument of WriteDirectly. afterFullRun is set if the block written last was a full run.
+	direct       *Compaction
+	afterFullRun bool
+
 	// segments holds the files, ordered by their first entry.
 	segments []*segment
 	// stored holds the blocks of all files in log order. Views share it, so it is only appended to or replaced.
@@ -135,9 +140,10 @@ type Store struct {
 	// forgotten holds the tombstones in the order in which they were added.
 	forgotten []Forgotten
 
-	// These three fields count blocks in the order in which they were cut.
+	// These four fields count blocks in the order in which they were cut.
 	syncWanted uint64 // blocks that the latest Sync waits for
 	synced     uint64 // blocks that the last fsync covered
+	due        uint64 // blocks that must be written without waiting for a run to fill
 	cuts       uint64 // blocks cut so far
 
 	// imported counts the imported readings since importEnded last reported some. importing is set if any of them came
@@ -245,11 +251,14 @@ func (s *Store) Add(in *engine.Input, frames [][]byte) {
 	s.now = in.Time
 	s.open.add(in, frames)
 	s.noteImported(in)
-	if s.open.full() || leapt {
+	switch full := s.open.full(); {
+	case full && !leapt && s.open.isBulk():
+		s.enqueue()
+	case full || leapt:
 		s.cut()
 	}
 
-	for len(s.pending) > maxPending && s.stalled == nil && !s.closed {
+	for len(s.pending) > s.pendingLimit() && s.stalled == nil && !s.closed {
 		s.changed.Wait()
 	}
 }
@@ -266,6 +275,7 @@ func (s *Store) openBlock(previous uint64, in *engine.Input) {
 	s.open = newBlock()
 	s.open.deltas = s.deltas.Load()
 	s.open.changeSizes = s.changeSizes.Load()
+	s.open.decoded = s.newDecodedFrames()
 	s.open.after = previous
 	s.open.complete = previous == 0
 

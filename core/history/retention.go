@@ -24,18 +24,21 @@ func (s *Store) fileTime() int64 {
 	return min(segmentTime, max(p.shortest/minSegments, p.longest/maxSegments)).Microseconds()
 }
 
+// fileBytes is the size at which a file is full. The caller holds s.mu.
+func (s *Store) fileBytes() int64 {
+	if _, most := s.usage(); most > 0 {
+		return min(segmentBytes, most/minSegments)
+	}
+	return segmentBytes
+}
+
 // canAppend reports whether the block with head h may be appended to a file. The block must directly follow the file's
 // last entry, and the file must be intact and within its limits of size and time.
 func (s *Store) canAppend(seg *segment, h *head) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	full := int64(segmentBytes)
-	if _, most := s.usage(); most > 0 {
-		full = min(full, most/minSegments)
-	}
-
-	fits := seg.size < full && h.to-seg.from < s.fileTime()
+	fits := seg.size < s.fileBytes() && h.to-seg.from < s.fileTime()
 	return fits && !seg.damaged && seg.covers.UpTo == h.after
 }
 

@@ -7,24 +7,32 @@ import (
 	"syscall"
 )
 
-const (
-	// maxPending is how many blocks may wait for a working disk. Beyond that Add blocks, as writing the log does.
-	maxPending = 16
-	// maxStalledBytes is the approximate limit on what waits in memory for a failing disk. Older blocks become a hole.
-	maxStalledBytes = maxPending * blockBytes
-)
+// maxPending is how many blocks may wait for the disk; see also pendingLimit. Beyond that, Add blocks if the disk works,
+// as writing the log does. If the disk fails, the oldest blocks become a hole.
+const maxPending = 16
 
-// cut ends the open block, if there is one, and queues it for writing. The caller holds s.mu.
+// cut ends the open block, if there is one, and has all pending blocks written. The caller holds s.mu.
 func (s *Store) cut() {
-	if s.open == nil {
-		return
+	if s.open != nil {
+		s.enqueue()
 	}
+	if s.due < s.cuts {
+		s.due = s.cuts
+		s.changed.Broadcast()
+	}
+}
+
+// enqueue ends the open block. It may then wait for a run to fill. The caller holds s.mu.
+func (s *Store) enqueue() {
 	s.pending = append(s.pending, s.open)
 	s.open = nil
 	s.cuts++
-	s.abandon(maxStalledBytes)
+	s.abandon(s.pendingLimit() * blockBytes)
 	s.changed.Broadcast()
 }
+
+// written counts the blocks that are no longer pending. The caller holds s.mu.
+func (s *Store) written() uint64 { return s.cuts - uint64(len(s.pending)) }
 
 // Sync starts to make everything durable that was added before. It returns a function that waits until that is done or
 // the disk has failed. The Raft log may drop these entries afterwards.
@@ -70,7 +78,8 @@ func (s *Store) writeLoop() {
 	defer s.mu.Unlock()
 
 	for !s.closed {
-		written := s.cuts - uint64(len(s.pending))
+		written := s.written()
+		next := s.nextRun()
 		switch {
 		case s.synced < s.syncWanted && written >= s.syncWanted: // all blocks that a Sync waits for are written
 			s.mu.Unlock()
@@ -79,11 +88,10 @@ func (s *Store) writeLoop() {
 			s.disk.Unlock()
 			s.mu.Lock()
 			s.synced = written
-		case len(s.pending) > 0 && s.stalled == nil:
-			b := s.pending[0]
+		case len(next.blocks) > 0:
 			firstFailure := s.failure == nil // a warning is logged only when writes begin to fail
 			s.mu.Unlock()
-			err := s.store(b)
+			err := s.storeRun(next)
 			if err != nil && firstFailure {
 				s.logf(slog.LevelWarn, s.opt.Dir,
 					"new readings wait in memory, because they cannot be written: %v", err)
@@ -91,6 +99,7 @@ func (s *Store) writeLoop() {
 			s.mu.Lock()
 			s.stalled = err
 			s.failure = err
+			s.afterFullRun = next.full && next.keys != nil
 		default:
 			s.changed.Wait()
 			continue
@@ -114,20 +123,24 @@ func (s *Store) seal() {
 	s.active = nil
 }
 
-// store writes b, which is the first pending block. On a full disk it evicts the oldest files, but only until it has
-// freed as many bytes as the block needs. If that does not help, something else is taking the space, and would also
-// take the space of all remaining history.
+// store writes b, which is the first pending block, as rows.
 func (s *Store) store(b *block) error {
 	e, err := b.encoded()
 	if err != nil {
 		s.locked(func() { s.abandonFirst(err) }) // no retry would help
 		return nil
 	}
+	return s.storeEncoded(e, 1)
+}
 
+// storeEncoded writes e in place of the first n pending blocks. On a full disk it evicts the oldest files, but only
+// until it has freed as many bytes as e needs. If that does not help, something else is taking the space, and would
+// also take the space of all remaining history.
+func (s *Store) storeEncoded(e encoded, n int) error {
 	s.disk.Lock()
 	defer s.disk.Unlock()
 	for {
-		err := s.storeOnce(e)
+		err := s.storeOnce(e, n)
 		if err == nil {
 			s.freed = max(0, s.freed-int64(len(e.body)))
 			return nil
@@ -142,9 +155,9 @@ func (s *Store) store(b *block) error {
 	}
 }
 
-// storeOnce makes one attempt to write the first pending block, to the active file or to a new one. The caller holds
-// s.disk.
-func (s *Store) storeOnce(e encoded) (err error) {
+// storeOnce makes one attempt to write e in place of that many pending blocks, to the active file or to a new one. The
+// caller holds s.disk.
+func (s *Store) storeOnce(e encoded, blocks int) (err error) {
 	seg := s.active
 	fresh := seg == nil || !s.canAppend(seg, &e.head)
 	if fresh {
@@ -165,7 +178,7 @@ func (s *Store) storeOnce(e encoded) (err error) {
 	s.active = seg
 	s.locked(func() {
 		seg.register(ref)
-		s.pending = slices.Delete(s.pending, 0, 1)
+		s.pending = slices.Delete(s.pending, 0, blocks)
 		if fresh {
 			s.segments = append(s.segments, seg)
 		}
