@@ -443,15 +443,26 @@ func (p *part) of(b *column.Batch, from, to int) *column.Batch {
 		out.SetLen(to - from)
 
 		if hasNulls(c, from, to) {
-			clear(nulls)
-			out.Nulls = nulls[:0]
-			for row := range nullsIn(c, from, to) {
-				out.SetNull(row - from)
-			}
+			out.Nulls = appendBits(nulls[:0], c.Nulls, from, to)
 		}
 		p.batch.Cols = append(p.batch.Cols, out)
 	}
 	return &p.batch
+}
+
+// appendBits appends the bits [from, to) of a bitmap as a bitmap of their own. In both, missing words count as 0.
+func appendBits(dst, bitmap []uint64, from, to int) []uint64 {
+	for at := from; at < to && at/64 < len(bitmap); at += 64 {
+		word := bitmap[at/64] >> (at % 64)
+		if next := at/64 + 1; next < len(bitmap) {
+			word |= bitmap[next] << (64 - at%64)
+		}
+		if to-at < 64 {
+			word &= 1<<(to-at) - 1
+		}
+		dst = append(dst, word)
+	}
+	return dst
 }
 
 // hasNulls reports whether the rows [from, to) of c may have NULLs. It checks only the words of the mask that cover

@@ -1,8 +1,6 @@
 package history
 
 import (
-	"iter"
-	"math"
 	"math/bits"
 	"slices"
 	"strings"
@@ -256,29 +254,27 @@ func scatter(dst, src *column.Column, at []int32) {
 		scatterValues(dst.Any, src.Any, at)
 	}
 
-	for i := range nullsIn(src, 0, len(at)) {
-		dst.SetNull(int(at[i]))
-	}
+	scatterNulls(dst, src, at)
 }
 
-// nullsIn iterates over the rows in [from, to) at which c is NULL. Its cost depends on their number, and not on that of
-// the rows.
-func nullsIn(c *column.Column, from, to int) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		for w := from / 64; w*64 < to; w++ {
-			word := uint64(0)
-			if c.Type.Kind == column.Void {
-				word = math.MaxUint64
-			} else if w < len(c.Nulls) {
-				word = c.Nulls[w]
-			}
+// scatterNulls marks row at[i] of dst NULL for each row i at which src is NULL. Its cost depends on their number, and not
+// on that of the rows.
+func scatterNulls(dst, src *column.Column, at []int32) {
+	if src.Type.Kind == column.Void || !hasNulls(src, 0, len(at)) {
+		return
+	}
+	if missing := (dst.Len()+63)/64 - len(dst.Nulls); missing > 0 {
+		dst.Nulls = append(dst.Nulls, make([]uint64, missing)...)
+	}
 
-			for ; word != 0; word &= word - 1 {
-				row := w*64 + bits.TrailingZeros64(word)
-				if row >= from && row < to && !yield(row) {
-					return
-				}
+	nulls := dst.Nulls
+	for w, word := range src.Nulls {
+		for ; word != 0; word &= word - 1 {
+			row := w*64 + bits.TrailingZeros64(word)
+			if row >= len(at) {
+				return
 			}
+			nulls[at[row]>>6] |= 1 << (at[row] & 63)
 		}
 	}
 }

@@ -2,14 +2,15 @@ package history
 
 import (
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"signalbox/engine/column"
+	"signalbox/internal/lists"
 )
 
-func TestNullsInEqualsRowByRow(t *testing.T) {
+func TestNullsAreCopiedAsRowByRow(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
+	var reused part
 	for range 300 {
 		c := column.New(column.Of([]column.Kind{column.BigInt, column.BigInt, column.Void}[rng.IntN(3)]), 0)
 		c.Resize(1 + rng.IntN(300))
@@ -19,14 +20,21 @@ func TestNullsInEqualsRowByRow(t *testing.T) {
 
 		from := rng.IntN(c.Len())
 		to := from + rng.IntN(c.Len()-from+1)
-		var want []int
-		for row := from; row < to; row++ {
-			if c.IsNull(row) {
-				want = append(want, row)
+		cut := reused.of(&column.Batch{Cols: []*column.Column{c}, Len: c.Len()}, from, to).Cols[0]
+
+		at := lists.Map(rng.Perm(c.Len()), func(i int) int32 { return int32(i) })
+		scattered := column.New(c.Type, 0)
+		scattered.Resize(c.Len())
+		scatter(scattered, c, at[:to])
+
+		void := c.Type.Kind == column.Void
+		for row := range c.Len() {
+			if want := void || (row < to-from && c.IsNull(from+row)); cut.IsNull(row) != want {
+				t.Fatalf("%s, part %d to %d: row %d is wrong", c.Type, from, to, row)
 			}
-		}
-		if got := slices.Collect(nullsIn(c, from, to)); !slices.Equal(got, want) {
-			t.Fatalf("%s, rows %d to %d: %v, want %v", c.Type, from, to, got, want)
+			if want := void || (row < to && c.IsNull(row)); scattered.IsNull(int(at[row])) != want {
+				t.Fatalf("%s, %d scattered rows: row %d is wrong", c.Type, to, row)
+			}
 		}
 	}
 }
