@@ -5,7 +5,6 @@ import (
 	"container/heap"
 	"context"
 	"math"
-	"slices"
 
 	"signalbox/core/fsm/job"
 	"signalbox/core/history"
@@ -50,11 +49,11 @@ type run struct {
 	next int64
 }
 
-// reading refers to a row of one of its run's pieces. It has no pointer, which the garbage collector would have to follow.
-type reading struct {
-	time       int64
-	piece, row int32
-}
+// reading is a row with its event time as the key.
+type reading = lists.Keyed[pieceRow]
+
+// pieceRow refers to a row of one of a run's pieces. It has no pointer, which the garbage collector would have to follow.
+type pieceRow struct{ piece, row int32 }
 
 // piece is a copy of some readings of a batch.
 type piece struct {
@@ -75,7 +74,7 @@ type sorted struct {
 // due returns the time of the run's next reading, or a lower bound for it if the reading is not loaded yet.
 func (r *run) due() int64 {
 	if len(r.readings) > 0 {
-		return r.readings[0].time
+		return r.readings[0].Key
 	}
 	return r.next
 }
@@ -134,7 +133,7 @@ func (s *sorter) take(upTo, span int64) (next sorted, err error) {
 
 // pop removes the run's next reading, and returns where its row is.
 func (r *run) pop() (p *piece, row int32) {
-	x := r.readings[0]
+	x := r.readings[0].Value
 	p = r.pieces[x.piece]
 	r.readings = r.readings[1:]
 	if len(r.readings) == 0 {
@@ -156,7 +155,7 @@ func (s *sorter) load(r *run) error {
 	// If too much is in memory, read the block again for only its oldest readings. The + 1 keeps together those that
 	// have the same time.
 	if few := min(inputRows, s.budget); err == nil && s.waiting >= s.budget && len(r.readings) > 2*few {
-		limit = r.readings[few].time + 1
+		limit = r.readings[few].Key + 1
 		err = s.read(r, limit)
 	}
 
@@ -187,7 +186,7 @@ func (s *sorter) read(r *run, limit int64) error {
 			case t >= limit:
 				r.next = min(r.next, t)
 			default:
-				x := reading{time: t, piece: int32(len(r.pieces)), row: int32(len(picked))}
+				x := reading{Key: t, Value: pieceRow{piece: int32(len(r.pieces)), row: int32(len(picked))}}
 				r.readings = append(lists.Reserve(r.readings, 1), x)
 				picked = append(picked, row)
 			}
@@ -202,16 +201,9 @@ func (s *sorter) read(r *run, limit int64) error {
 		}
 	})
 
-	slices.SortFunc(r.readings, byTime)
+	// Readings with the same time stay in log order.
+	lists.SortByKey(r.readings)
 	return err
-}
-
-// byTime orders readings by event time, and those with the same time in log order.
-func byTime(a, b reading) int {
-	if a.time != b.time {
-		return cmp.Compare(a.time, b.time)
-	}
-	return cmp.Or(cmp.Compare(a.piece, b.piece), cmp.Compare(a.row, b.row))
 }
 
 // gatherer turns each sequence of readings from one piece into a batch.
