@@ -17,6 +17,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // defaultMaxRows bounds the rows that any one operator may hold.
@@ -93,7 +94,8 @@ type run struct {
 	guard  *guard
 
 	rows   []int32                          // scratch space for filter
-	words  []sortWord                       // scratch space for sortRows
+	words  []lists.Keyed[int32]             // scratch space for sortRows
+	ties   []tiedRow                        // the buffer of sortTies
 	shapes expr.GeometryCache               // used if Options.Joins is nil
 	steps  map[*plan.StepRows]*column.Batch // the rows of the previous step of each running WITH RECURSIVE
 

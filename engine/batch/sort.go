@@ -34,28 +34,42 @@ func (x *run) sortRows(rows []int32, keys []plan.SortKey, cols []*column.Column)
 	}
 
 	// Sort by the first key as a word. Only rows with equal words need all keys compared.
-	x.guard.holdBriefly(16 * int64(len(rows)))
+	x.guard.holdBriefly(2 * 16 * int64(len(rows)))
 	x.words = slices.Grow(x.words[:0], len(rows))
-	for i, r := range rows {
-		x.words = append(x.words, sortWord{wordOf(&keys[0], cols[0], int(r)), int32(i), r})
-	}
-	slices.SortFunc(x.words, func(a, b sortWord) int {
+	for _, r := range rows {
 		x.guard.poll()
-		if a.word != b.word {
-			return cmp.Compare(a.word, b.word)
-		}
-		return cmp.Or(compare(a.row, b.row), int(a.position-b.position))
-	})
+		x.words = append(x.words, lists.Keyed[int32]{Key: wordOf(&keys[0], cols[0], int(r)), Value: r})
+	}
+	lists.SortByKey(x.words)
 	for i, w := range x.words {
-		rows[i] = w.row
+		rows[i] = w.Value
+	}
+
+	for from, to := range lists.Ties(x.words) {
+		// With one key, rows with equal words are equal, except that NULL shares its word with an extreme value.
+		if word := x.words[from].Key; len(keys) > 1 || word == math.MinInt64 || word == math.MaxInt64 {
+			x.sortTies(rows[from:to], compare)
+		}
 	}
 }
 
-// sortWord is a row that is being sorted, with its position before the sort.
-type sortWord struct {
-	word          int64
-	position, row int32
+// sortTies is sortRowsBy in O(n log n) time. Unlike that, it needs memory for the rows' positions.
+func (x *run) sortTies(rows []int32, compare func(a, b int32) int) {
+	x.ties = x.ties[:0]
+	for i, r := range rows {
+		x.ties = append(x.ties, tiedRow{position: int32(i), row: r})
+	}
+	slices.SortFunc(x.ties, func(a, b tiedRow) int {
+		x.guard.poll()
+		return cmp.Or(compare(a.row, b.row), int(a.position-b.position))
+	})
+	for i, t := range x.ties {
+		rows[i] = t.row
+	}
 }
+
+// tiedRow is a row that is being sorted, with its position before the sort.
+type tiedRow struct{ position, row int32 }
 
 // wordOf maps a number or a time to an integer, so that a row with a smaller word sorts earlier. Rows with equal words
 // may still differ.
