@@ -1,6 +1,8 @@
 package agg
 
 import (
+	"math/bits"
+
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
@@ -131,6 +133,16 @@ func (a *avgFloat) Add(_ *expr.Context, groups []int32, args []*column.Column, s
 	}
 }
 
+// presentBits returns a bit for each of the 64 rows from a multiple of 64 on, which is set if the row is before end and
+// not NULL.
+func presentBits(c *column.Column, from, end int) uint64 {
+	word := uint64(1)<<(end-from) - 1 // a shift by 64 or more gives 0
+	if from/64 < len(c.Nulls) {
+		word &^= c.Nulls[from/64]
+	}
+	return word
+}
+
 // addMean adds v, the values of arg, to the sums and counts of their groups.
 func addMean[T int64 | float64](sum []float64, n []int64, groups []int32, arg *column.Column, v []T, sel []int32) {
 	n = n[:len(sum)]
@@ -143,9 +155,18 @@ func addMean[T int64 | float64](sum []float64, n []int64, groups []int32, arg *c
 		}
 		sum[0] = s
 		n[0] = n[0] + int64(len(groups))
+	case sel == nil && mayHaveNulls(arg, len(groups)):
+		// Scattered NULLs would make a branch for each row unpredictable.
+		for from := 0; from < len(groups); from += 64 {
+			for word := presentBits(arg, from, len(groups)); word != 0; word &= word - 1 {
+				row := from + bits.TrailingZeros64(word)
+				sum[groups[row]] += float64(v[row])
+				n[groups[row]]++
+			}
+		}
 	case mayHaveNulls(arg, len(groups)):
 		for i, g := range groups {
-			if row := rowAt(sel, i); !arg.IsNull(row) {
+			if row := int(sel[i]); !arg.IsNull(row) {
 				sum[g] += float64(v[row])
 				n[g]++
 			}
