@@ -58,15 +58,20 @@ type dictCache struct {
 }
 
 // id returns the id of s, adding it when it is new.
-func (t *interner) id(s []byte) int32 {
-	s = s[:min(len(s), maxBlob)]
-	if id, ok := t.find(s); ok {
+func (t *interner) id(s []byte) int32 { return t.idOfHashed(s, hashBlob(s)) }
+
+// hashBlob returns the hash of s as blobs stores it.
+func hashBlob(s []byte) uint64 { return xxh3.Hash(s[:min(len(s), maxBlob)]) }
+
+// idOfHashed is id for a caller that has h, which is hashBlob(s).
+func (t *interner) idOfHashed(s []byte, h uint64) int32 {
+	if id, ok := t.findHashed(s, h); ok {
 		return id
 	}
 	t.makeRoom(t.live, t.hash)
 	id := t.reserve()
 	t.store.set(int(id), s)
-	t.place(xxh3.Hash(s), int(id))
+	t.place(h, int(id))
 	t.live++
 	return id
 }
@@ -83,9 +88,10 @@ func (t *interner) reserve() int32 {
 	return id
 }
 
-func (t *interner) find(s []byte) (int32, bool) {
+func (t *interner) find(s []byte) (int32, bool) { return t.findHashed(s, hashBlob(s)) }
+
+func (t *interner) findHashed(s []byte, h uint64) (int32, bool) {
 	s = s[:min(len(s), maxBlob)]
-	h := xxh3.Hash(s)
 	if id, ok := t.findIn(t.slots, h, s); ok || t.old == nil {
 		return id, ok
 	}

@@ -38,6 +38,7 @@ type GroupTable struct {
 	masks   []uint64   // per row, a bit for each NULL column
 	enc     []byte     // one encoded key
 	byCode  []int32    // the interned id for each code of a dictionary
+	warmed  uint64     // a meaningless sum; see table_warm.go
 
 	captures []*TableCapture // open captures, which must save a key before it changes
 }
@@ -182,6 +183,9 @@ func (t *GroupTable) singleDict(key *column.Column, sel []int32, out []int32) {
 		for i, code := range codes {
 			id := ids[code]
 			if id < 0 {
+				if in.worthWarming(len(codes) - i) {
+					t.internAhead(c, codes[i:min(len(codes), i+warmRows)])
+				}
 				id = t.addSingle(in.code(c, code))
 			}
 			out[i] = id

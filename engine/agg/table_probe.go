@@ -17,13 +17,24 @@ const hashSeed = 0x2545F4914F6CDD1D
 // probe finds the groups of the rows in t.scratch, in the composite layout, and writes them to out. An unknown key is
 // inserted if add is set, and gives -1 otherwise. nulls says that some row has a NULL.
 func (t *GroupTable) probe(nulls bool, out []int32, add bool) {
+	for from := 0; from < len(out); from += warmRows {
+		to := min(len(out), from+warmRows)
+		if t.worthWarming(to-from) && t.n > 0 {
+			t.warmWords(from, to)
+		}
+		t.probeRange(from, nulls, out[:to], add)
+	}
+}
+
+// probeRange is probe for the rows [from, len(out)).
+func (t *GroupTable) probeRange(from int, nulls bool, out []int32, add bool) {
 	switch len(t.types) {
 	case 1:
-		t.probeOne(t.scratch[0], nulls, out, add)
+		t.probeOne(t.scratch[0][:len(out)], from, nulls, out, add)
 	case 2:
-		t.probeTwo(t.scratch[0], t.scratch[1], nulls, out, add)
+		t.probeTwo(t.scratch[0][:len(out)], t.scratch[1], from, nulls, out, add)
 	default:
-		for i := range out {
+		for i := from; i < len(out); i++ {
 			if i > 0 && t.sameRow(i, i-1) {
 				out[i] = out[i-1]
 			} else {
@@ -58,10 +69,11 @@ func (t *GroupTable) findOldOrInsert(id int32, h uint64, row int, add bool) int3
 }
 
 // probeOne is the fast path for a key of one word. It probes only once for a run of equal keys.
-func (t *GroupTable) probeOne(words []uint64, nulls bool, out []int32, add bool) {
+func (t *GroupTable) probeOne(words []uint64, from int, nulls bool, out []int32, add bool) {
 	last := uint64(0)
 	lastID := int32(-1)
-	for i, w := range words {
+	for i := from; i < len(words); i++ {
+		w := words[i]
 		if nulls && t.masks[i] != 0 {
 			out[i] = t.probeRow(i, add)
 			continue
@@ -96,15 +108,15 @@ func (t *GroupTable) findOne(w uint64) int32 {
 }
 
 // probeTwo is the fast path for a key of two words.
-func (t *GroupTable) probeTwo(first, second []uint64, nulls bool, out []int32, add bool) {
+func (t *GroupTable) probeTwo(first, second []uint64, from int, nulls bool, out []int32, add bool) {
 	second = second[:len(first)]
-	for i, a := range first {
+	for i := from; i < len(first); i++ {
 		if nulls && t.masks[i] != 0 {
 			out[i] = t.probeRow(i, add)
 			continue
 		}
 
-		b := second[i]
+		a, b := first[i], second[i]
 		h := mix(mix(hashSeed, a), b)
 
 		slots := t.slots

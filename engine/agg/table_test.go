@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"signalbox/engine/column"
@@ -260,6 +261,37 @@ func TestReservingAndSharingStringsChangeNoGroup(t *testing.T) {
 			}
 			if values := slices.Sorted(slices.Values(got.Dict.Values)); len(slices.Compact(values)) != got.Dict.Len() {
 				t.Errorf("keys %d: the dictionary repeats a string", k)
+			}
+		}
+	}
+}
+
+func TestWarmingChangesNoGroup(t *testing.T) {
+	text, number := column.Of(column.String), column.Of(column.BigInt)
+	for k, types := range [][]column.Type{{text}, {number}, {text, number}, {number, number, text}} {
+		r := rand.New(rand.NewPCG(2, uint64(k)))
+		warmed, plain := NewGroupTable(types), NewGroupTable(types)
+		warmed.Reserve(minWarmSlots)
+		for step := range 10 {
+			n := r.IntN(3 * warmRows)
+			var cols []*column.Column
+			for _, ty := range types {
+				c := column.New(ty, n)
+				for range n {
+					v := r.IntN(1 << r.IntN(11))
+					c.Append(column.Datum{I: int64(v), S: strings.Repeat(string(rune('a'+v%7)), v/7)})
+				}
+				cols = append(cols, c)
+			}
+
+			// One row at a time is too few to be warmed.
+			for row, id := range warmed.Groups(cols, nil, nil) {
+				if want := plain.Groups(cols, []int32{int32(row)}, nil)[0]; id != want {
+					t.Fatalf("keys %d, step %d: row %d has the group %d, want %d", k, step, row, id, want)
+				}
+			}
+			if warmed.Len() != plain.Len() || warmed.Bytes() != plain.Bytes() {
+				t.Fatalf("keys %d, step %d: the tables differ in size", k, step)
 			}
 		}
 	}
