@@ -13,7 +13,9 @@ type groups struct {
 	*agg.GroupTable
 	guard *guard
 	ids   []int32
-	added int // the number of groups that the last lookup has added
+
+	// newShare is the share of the rows of the last lookup that started a group.
+	newShare float64
 }
 
 // groups returns an empty numbering for keys that have the types of these columns.
@@ -35,9 +37,9 @@ func (g *groups) assign(keys []*column.Column, n int) (ids, first []int32) {
 		g.guard.checkInterrupt()
 		to := min(n, from+evalRows)
 		before, known := g.Bytes(), g.Len()
-		g.Reserve(min(g.added, to-from))
+		g.Reserve(int(g.newShare * float64(to-from)))
 		g.Groups(view(&column.Batch{Cols: keys}, from, to).Cols, nil, g.ids[from:to])
-		g.added = g.Len() - known
+		g.newShare = float64(g.Len()-known) / float64(to-from)
 		g.guard.hold(2 * int64(g.Bytes()-before)) // The table's slices grow by doubling.
 	}
 
