@@ -8,3 +8,10 @@ func SetSmallRows(t *testing.T, n int) {
 	smallRows = n
 	t.Cleanup(func() { smallRows = was })
 }
+
+// SetTightShare changes tightShare for the duration of a test.
+func SetTightShare(t *testing.T, share float64) {
+	before := tightShare
+	tightShare = share
+	t.Cleanup(func() { tightShare = before })
+}

@@ -79,6 +79,12 @@ func (g *guard) hold(bytes int64) {
 
 func (g *guard) release(bytes int64) { g.bytes -= bytes }
 
+// tightShare is the share of the memory limit from which a run spends time to save memory. It leaves most of the limit
+// to the operators that follow.
+var tightShare = 1.0 / 8
+
+func (g *guard) isTight() bool { return g.max > 0 && float64(g.bytes) > tightShare*float64(g.max) }
+
 // reportEvery is by how many bytes the held memory must change before Options.Held is called again.
 const reportEvery = 1 << 20
 

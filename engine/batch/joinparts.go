@@ -31,65 +31,39 @@ func (x *run) joinParts(n *plan.Join) Parts {
 	}
 
 	return func(_ Order, use func(*column.Batch) bool) error {
-		before := x.guard.bytes
+		streamed := &lookahead{x: x, n: n.Left, in: left}
+		defer streamed.close()
+		held := &lookahead{x: x, n: n.Right, in: right}
+		defer held.close()
+
 		j := x.joiner(n)
-		streamed := left
-		var held *column.Batch
-		if swappable {
-			held = x.computeIfSmall(n.Right, right)
-		}
-		if swappable && held == nil {
-			held = x.computeIfSmall(n.Left, left)
-			if held != nil {
-				swapped := *n
-				swapped.Kind = kind
-				swapped.LeftKeys, swapped.RightKeys = n.RightKeys, n.LeftKeys
-				j.n = &swapped
-				j.swapped = true
-				streamed = right
-			}
-		}
-		if held == nil {
-			held = x.node(n.Right)
-		}
-		if streamed == nil {
-			streamed = singlePart(x.node(n.Left))
+		if swappable && !held.isSmall() && streamed.isSmall() {
+			swapped := *n
+			swapped.Kind = kind
+			swapped.LeftKeys, swapped.RightKeys = n.RightKeys, n.LeftKeys
+			j.n = &swapped
+			j.swapped = true
+			streamed, held = held, streamed
 		}
 
-		j.build(held)
-		// The argument is evaluated here, so this releases the held side and its index when the stream ends.
+		rows := held.all()
+		before := x.guard.bytes
+		j.build(rows)
+		// The argument is evaluated here, so this releases the index when the stream ends.
 		defer x.guard.release(x.guard.bytes - before)
 
 		more := true
-		err := streamed(Order{}, func(part *column.Batch) bool {
+		err := streamed.stream(func(part *column.Batch) bool {
 			more = x.pass(use, func() *column.Batch { return j.probe(part, false) })
 			return more
 		})
 
 		// Probe once more with no rows, to emit the held rows that never matched.
 		if err == nil && more && slices.Contains([]plan.JoinKind{plan.Right, plan.Full}, j.n.Kind) {
-			side := n.Left
-			if j.swapped {
-				side = n.Right
-			}
-			x.pass(use, func() *column.Batch { return j.probe(column.NewBatch(side.Schema(), 0), true) })
+			x.pass(use, func() *column.Batch { return j.probe(column.NewBatch(streamed.n.Schema(), 0), true) })
 		}
 		return err
 	}
-}
-
-// computeIfSmall computes the rows of n. It returns nil if they come in parts and there are too many. in is the result
-// of x.parts(n).
-func (x *run) computeIfSmall(n plan.Node, in Parts) *column.Batch {
-	if in == nil {
-		return x.node(n)
-	}
-	before := x.guard.bytes
-	if rows := x.collect(n, in, x.smallRowLimit()); int64(rows.Len) < x.smallRowLimit() {
-		return rows
-	}
-	x.guard.bytes = before
-	return nil
 }
 
 // smallRowLimit returns smallRows, limited to half of Options.MaxRows.

@@ -95,6 +95,8 @@ func TestPartsChangeNoAnswer(t *testing.T) {
 		for _, q := range append([]string{
 			"SELECT string(percentile(v, array(0, 0.5, 0.99, 1))), median(n) FROM r",
 			"SELECT a.n, b.v FROM r a JOIN r b ON a.time = b.time AND a.k = b.k WHERE a.n < 3",
+			"SELECT a.n, b.v FROM (SELECT * FROM r WHERE v < 1) a FULL JOIN r b ON a.time = b.time AND a.k = b.k",
+			"SELECT count(*), sum(c.n) FROM r a JOIN r b USING (time, k) RIGHT JOIN r c ON b.v = c.v",
 			"SELECT k, a[0], d, sum(n) OVER (PARTITION BY k, n % 2) FROM (SELECT *, array(v) a, n * 1.5 d FROM r)",
 			"SELECT window.start, count(*) FROM r WHERE n < 0 GROUP BY window(time, '1 minute')",
 		}, streamed...) {
@@ -102,10 +104,36 @@ func TestPartsChangeNoAnswer(t *testing.T) {
 			if err != nil {
 				t.Fatal(q, err)
 			}
-			got, err := db.run(q, batch.Options{Strict: true, Parts: db.inParts(37 + 300*seed)})
-			if ordered := strings.Contains(q, "LIMIT"); err != nil || rows(got, ordered) != rows(want, ordered) {
-				t.Errorf("seed %d: %s differs: %v", seed, q, err)
+
+			// Memory is tight never, from the start, or midway.
+			for _, tightBytes := range []float64{1 << 30, 0, 80_000} {
+				batch.SetTightShare(t, tightBytes/(1<<30))
+				got, err := db.run(q, batch.Options{Strict: true, Parts: db.inParts(37 + 300*seed), MaxBytes: 1 << 30})
+				if ordered := strings.Contains(q, "LIMIT"); err != nil || rows(got, ordered) != rows(want, ordered) {
+					t.Errorf("seed %d, tight from %.0f bytes: %s differs: %v", seed, tightBytes, q, err)
+				}
 			}
+		}
+	}
+}
+
+func TestAJoinReadsEachSideOnce(t *testing.T) {
+	batch.SetSmallRows(t, 900)
+	db := fleet(1, 4000)
+	read, open := 0, 0
+	counted := func(s *plan.Scan) batch.Parts {
+		return func(o batch.Order, use func(*column.Batch) bool) error {
+			open++
+			defer func() { open-- }()
+			return db.inParts(100)(s)(o, func(part *column.Batch) bool { read += part.Len; return use(part) })
+		}
+	}
+
+	const join = "SELECT a.n FROM r a JOIN r b ON a.time = b.time AND a.k = b.k"
+	for q, want := range map[string]int{join: 8000, join + " LIMIT 1": 4900} {
+		read = 0
+		if _, err := db.run(q, batch.Options{Strict: true, Parts: counted}); err != nil || read != want || open != 0 {
+			t.Errorf("%s: read %d rows instead of %d, and left %d scans open: %v", q, read, want, open, err)
 		}
 	}
 }
