@@ -154,9 +154,7 @@ func (t *Table) Resolve(c *Command, log *Log) (*Change, error) {
 	}
 
 	change := &Change{Rows: Copy(t.slots, removed), Removed: len(removed)}
-	for _, i := range added {
-		copyRow(change.Rows, c.rows, int(i))
-	}
+	copyRows(change.Rows, c.rows, added)
 	return change, nil
 }
 

@@ -2,6 +2,7 @@ package keyed
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 	"sort"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"signalbox/engine/column/codec"
 	"signalbox/engine/column/text"
 	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
 )
 
 // key holds the ordinals of the key columns.
@@ -40,6 +42,16 @@ func (k key) compare(a *column.Batch, i int, b *column.Batch, j int) int {
 		}
 	}
 	return 0
+}
+
+// ascends reports whether each of the rows [from, to) has a greater key than the row before it.
+func (k key) ascends(b *column.Batch, from, to int) bool {
+	for i := from + 1; i < to; i++ {
+		if k.compare(b, i-1, b, i) >= 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // search looks for the key of row i of b in the first n rows of sorted. It returns the row with that key, or where it
@@ -75,7 +87,6 @@ func (k key) describe(b *column.Batch, i int) string {
 func (k key) order(b *column.Batch) ([]int32, error) {
 	order := make([]int32, b.Len)
 	for i := range order {
-		order[i] = int32(i)
 		for _, c := range k {
 			if b.Cols[c].IsNull(i) {
 				return nil, errcode.Errorf(errcode.Invalid, "the key column %s is NULL in row %d", b.Schema.Fields[c].Name, i+1)
@@ -83,13 +94,53 @@ func (k key) order(b *column.Batch) ([]int32, error) {
 		}
 	}
 
-	slices.SortFunc(order, func(i, j int32) int { return k.compare(b, int(i), b, int(j)) })
-	for i := 1; i < len(order); i++ {
-		if k.compare(b, int(order[i-1]), b, int(order[i])) == 0 {
-			return nil, errcode.Errorf(errcode.Invalid, "two rows have the key %s", k.describe(b, int(order[i])))
+	// Only rows with the same prefix need their keys compared.
+	prefixes := k.prefixes(b)
+	lists.SortByKey(prefixes)
+	for i, p := range prefixes {
+		order[i] = p.Value
+	}
+	for from, to := range lists.Ties(prefixes) {
+		slices.SortFunc(order[from:to], func(i, j int32) int { return k.compare(b, int(i), b, int(j)) })
+		for i := from + 1; i < to; i++ {
+			if k.compare(b, int(order[i-1]), b, int(order[i])) == 0 {
+				return nil, errcode.Errorf(errcode.Invalid, "two rows have the key %s", k.describe(b, int(order[i])))
+			}
 		}
 	}
 	return order, nil
+}
+
+// prefixes returns each row of b with a number that stands for the start of its key: a row with a smaller number has a
+// smaller key. For a string, that is the eight bytes after those that all rows share. No key may be NULL.
+func (k key) prefixes(b *column.Batch) []lists.Keyed[int32] {
+	out := make([]lists.Keyed[int32], b.Len)
+	for i := range out {
+		out[i].Value = int32(i)
+	}
+	if len(k) == 0 || b.Len == 0 {
+		return out
+	}
+
+	switch c := b.Cols[k[0]]; c.Type.Kind.Storage() {
+	case column.StoreI64:
+		for i := range out {
+			out[i].Key = c.I64[i]
+		}
+	case column.StoreDict:
+		shared := c.Str(0)
+		for i := range out {
+			for !strings.HasPrefix(c.Str(i), shared) {
+				shared = shared[:len(shared)-1]
+			}
+		}
+		for i := range out {
+			var start [8]byte
+			copy(start[:], c.Str(i)[len(shared):])
+			out[i].Key = int64(binary.BigEndian.Uint64(start[:]) ^ 1<<63)
+		}
+	}
+	return out
 }
 
 // CheckKey returns an error if a row has a NULL or duplicate key.
@@ -132,8 +183,20 @@ func copyRow(to, from *column.Batch, i int) {
 // Copy returns a copy of the given rows. It has its own dictionaries, which hold only the strings of those rows.
 func Copy(from *column.Batch, rows []int32) *column.Batch {
 	to := column.NewBatch(from.Schema, len(rows))
-	for _, i := range rows {
-		copyRow(to, from, int(i))
-	}
+	copyRows(to, from, rows)
 	return to
+}
+
+// copyRows is copyRow for many rows. It copies one column at a time, so that only one dictionary has to be in the
+// processor's cache.
+func copyRows(to, from *column.Batch, rows []int32) {
+	for c, col := range to.Cols {
+		if col.Dict != nil && col.Dict.Len() == 0 && len(rows) > 0 && from.Cols[c] != nil && from.Cols[c].Dict != nil {
+			col.Dict = column.NewDictSize(min(len(rows), from.Cols[c].Dict.Len()))
+		}
+		for _, i := range rows {
+			col.AppendFrom(from.Cols[c], int(i))
+		}
+	}
+	to.Len += len(rows)
 }

@@ -34,6 +34,15 @@ func (s *State) Load(by string, rows *column.Batch, lacks []string, replace bool
 	}
 
 	stored := s.Rows()
+	if stored.Len == 0 {
+		// The command will have no other strings than rows, so it need not copy them.
+		for i, from := range rows.Cols {
+			if from != nil && from.Dict != nil && from.Dict.Len() > 0 && from.Dict.Interns() {
+				c.rows.Cols[i].Dict = from.Dict
+			}
+		}
+	}
+
 	k := s.key()
 	s.pairByKey(rows, order, func(was, is int) {
 		switch {

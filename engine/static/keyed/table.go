@@ -124,6 +124,18 @@ func (t *Table) replace(rows *column.Batch, removeFrom, removeTo, addFrom, addTo
 	defer t.mu.Unlock()
 	t.capture = nil
 
+	// A large first load would be compacted at once. Its rows are in key order, unless the key's type has changed.
+	if t.slots.Len == 0 && addTo-addFrom > minGarbage && t.key.ascends(rows, addFrom, addTo) {
+		added := make([]int32, addTo-addFrom)
+		for i := range added {
+			added[i] = int32(addFrom + i)
+		}
+		slots := column.NewBatch(t.slots.Schema, len(added))
+		copyRows(slots, rows, added)
+		t.reset(slots)
+		return
+	}
+
 	for i := removeFrom; i < removeTo; i++ {
 		t.remove(rows, i)
 	}
