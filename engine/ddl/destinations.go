@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"signalbox/engine/column"
@@ -159,7 +160,7 @@ func readDestinations(all []sql.Option, features feature.Set, r *Relation) error
 
 var (
 	cassandraTableSyntax = regexp.MustCompile(`^\w+\.\w+$`)
-	kafkaTopicSyntax     = regexp.MustCompile(`^[\w.-]{1,249}$`)
+	kafkaTopicSyntax     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w.-]{1,249}$`) })
 )
 
 func readCassandraTable(o sql.Option, r *Relation) error {
@@ -193,7 +194,7 @@ func readCassandraTTL(o sql.Option, r *Relation) error {
 }
 
 func readKafkaTopic(o sql.Option, r *Relation) error {
-	if !kafkaTopicSyntax.MatchString(o.Value) || o.Value == "." || o.Value == ".." {
+	if !kafkaTopicSyntax().MatchString(o.Value) || o.Value == "." || o.Value == ".." {
 		return Errorf(o.ValuePos, "INVALID_OPTION", "kafka_topic is a name of up to 249 letters, digits and . _ -, "+
 			"not '%s'; it has no placeholders, so put the device in kafka_key", o.Value)
 	}

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
@@ -35,11 +36,11 @@ type Members struct {
 	Key   string `yaml:"key"`
 }
 
-var scopeName = regexp.MustCompile(`^[\pL\d_-]{1,64}$`)
+var scopeName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\d_-]{1,64}$`) })
 
 // Check finds the mistakes that do not depend on other declarations.
 func (s *Scope) Check() error {
-	if !scopeName.MatchString(s.Name) {
+	if !scopeName().MatchString(s.Name) {
 		return errors.New("the name of a scope has up to 64 letters, digits, _ and -")
 	}
 	if m := s.Members; m.Table == "" || m.By == "" || m.Key == "" {

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
@@ -94,14 +95,14 @@ func (s *State) declareStatic(st *sql.CreateTable) (*Relation, error) {
 	return r, err
 }
 
-var sourceName = regexp.MustCompile(`^[\pL\d_.-]{1,64}$`)
+var sourceName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\d_.-]{1,64}$`) })
 
 func staticOptions() []option[Relation] {
 	known := []option[Relation]{
 		{key: "key", read: readRowKey},
 		{key: "source", read: func(o sql.Option, r *Relation) error {
 			r.Definition.Source = o.Value
-			if !sourceName.MatchString(o.Value) {
+			if !sourceName().MatchString(o.Value) {
 				return Errorf(o.ValuePos, "INVALID_OPTION", "source is the name of a source in core.yaml, such as 'erp'; "+
 					"its address and credentials belong there")
 			}
