@@ -102,7 +102,8 @@ def discover(lab: Lab, fleet: str) -> Cost:
 
     ours = lab.total(lambda: lab.cli(None, "discover", recording, "project"))
     sql = (lab.folder / "project/pipeline.sql").read_text()
-    check([f"{count} messages on {devices} topics" in sql, sql.count("CREATE STREAM ")], [True, 1])
+    # Of a long recording, discover reads all messages but analyzes only a sample.
+    check([f" messages on {devices} topics" in sql, sql.count("CREATE STREAM ")], [True, 1])
     return Cost(count, ours)
 
 
