@@ -17,6 +17,9 @@ from processes import Node, Psql, Server, execute, postgres_program, request
 # Within this many seconds, a node begins to compact an import, or to sweep after forget.
 REWRITE_SECONDS = 2.5
 
+# Within this many seconds, a new node begins to declare its built-in alerts.
+BUILT_IN_SECONDS = 16
+
 
 class Lab:
     """Serves all cases of one size. What a case starts or writes ends with the case; cached properties are shared."""
@@ -92,6 +95,20 @@ class Lab:
 
     def history(self) -> Path:
         return Path(shutil.copytree(self.compacted, self.folder / "history"))
+
+    @cached_property
+    def with_built_in_alerts(self) -> Path:
+        """The data folder of a stopped node that has nothing but its built-in alerts."""
+        data = self.root / "built-in"
+        node = self.node(data=data)
+        time.sleep(BUILT_IN_SECONDS)
+        node.settle()
+        node.stop()
+        return data
+
+    def settled(self) -> Path:
+        """A data folder for a new node, which will not declare its built-in alerts during a measurement."""
+        return Path(shutil.copytree(self.with_built_in_alerts, self.folder / "settled"))
 
     # Programs
 

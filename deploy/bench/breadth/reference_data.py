@@ -21,7 +21,7 @@ def write_contracts(lab: Lab, count: int, changed: bool = False) -> str:
 
 
 def empty_table(lab: Lab) -> Node:
-    return lab.node(f"CREATE TABLE contract ({COLUMNS}) OPTIONS (key 'id', editable 'true')")
+    return lab.node(f"CREATE TABLE contract ({COLUMNS}) OPTIONS (key 'id', editable 'true')", data=lab.settled())
 
 
 @case("`rows load`, {}", "row", "DuckDB", each=["new rows", "1 % changed"])
