@@ -9,7 +9,7 @@ from processes import Node, request
 COLUMNS = "id STRING, customer STRING, price DOUBLE, serial BIGINT, comment STRING"
 SUMMARY = "SELECT count(*), sum(serial), count(price), sum(length(comment)) FROM contract"
 LOOKUPS = 200
-EDITS = 20
+EDITS = 200
 
 
 def write_contracts(lab: Lab, count: int, changed: bool = False) -> str:
