@@ -98,10 +98,8 @@ func (l *lookahead) stream(use func(*column.Batch) bool) error {
 		return l.in(Order{}, use)
 	}
 
-	for from := 0; from < l.head.Len; from += evalRows {
-		if !use(view(l.head, from, min(l.head.Len, from+evalRows))) {
-			return nil
-		}
+	if !inSlices(use)(l.head) {
+		return nil
 	}
 	l.dropHead()
 	return l.rest(Order{}, use)

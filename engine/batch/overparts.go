@@ -39,6 +39,8 @@ func (x *run) analyticParts(n *plan.Analytic) Parts {
 		}
 		defer x.guard.release(x.guard.bytes - before)
 
+		use = inSlices(use)
+
 		// A small input is still in s.open, and a large one is entirely in the buckets.
 		if s.open.Len > 0 {
 			x.pass(use, func() *column.Batch { return x.analyticPart(n, s.open, s.optional) })
@@ -161,7 +163,7 @@ func (s *spool) compress(chunk *spoolChunk) {
 }
 
 // nextBuckets removes the next bucket and returns its chunks. It adds the following buckets while they fit in a part of
-// the usual size, because each part has a fixed cost in every operator.
+// the usual size, because each computation has a fixed cost.
 func (s *spool) nextBuckets() (chunks []spoolChunk) {
 	total := 0
 	for len(s.buckets) > 0 {

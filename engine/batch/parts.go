@@ -83,6 +83,22 @@ func (x *run) pass(use func(*column.Batch) bool, produce func() *column.Batch) (
 	return part.Len == 0 || use(part)
 }
 
+// sliceRows is the size of the parts that inSlices makes. A join or an explode holds its whole output for one part, so a
+// large part could exceed the limits.
+const sliceRows = 1 << 10
+
+// inSlices returns a function that passes a batch to use in small parts.
+func inSlices(use func(*column.Batch) bool) func(*column.Batch) bool {
+	return func(rows *column.Batch) bool {
+		for from := 0; from < rows.Len; from += sliceRows {
+			if !use(view(rows, from, min(rows.Len, from+sliceRows))) {
+				return false
+			}
+		}
+		return true
+	}
+}
+
 // inParts computes n without holding all rows of its input. It returns nil if that is not possible.
 func (x *run) inParts(n plan.Node) *column.Batch {
 	if x.opt.Parts == nil {

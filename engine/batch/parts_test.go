@@ -152,3 +152,20 @@ func TestPartsNeedLittleMemory(t *testing.T) {
 		}
 	}
 }
+
+// A join holds its whole output for one part, so the operators below it must not enlarge the parts.
+func TestAJoinWithManyMatchesGetsSmallParts(t *testing.T) {
+	db := fleet(1, 60_000)
+	db["s"] = fleet(2, 40)["r"]
+	opt := batch.Options{Strict: true, Parts: db.inParts(500), MaxRows: 100_000, MaxBytes: 512 << 20}
+
+	for _, query := range []string{
+		"SELECT sum(s.n + r.n) FROM r CROSS JOIN s",
+		"SELECT sum(s.n + r.n) FROM s CROSS JOIN r",
+		"SELECT sum(o.d + s.n) FROM (SELECT lag(n) OVER (PARTITION BY k, n ORDER BY time) d FROM r) o CROSS JOIN s",
+	} {
+		if _, err := db.run(query, opt); err != nil {
+			t.Errorf("%s: %v", query, err)
+		}
+	}
+}
