@@ -46,7 +46,7 @@ type layout struct {
 
 	timeUnused  bool // the time column only places rows, so _signalbox_tables does not list it
 	timeChanges bool // under some definition of the table, a revision could change the time of a row
-	gainedTime  bool // the table had rows before it had its time column
+	gainedTime  bool // the table may have had rows before it had its time column
 
 	plain   plainState
 	copyFor time.Duration // how long the plain table keeps rows; 0 if it is no copy

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -98,6 +99,9 @@ func (s *Sink) beginMigration(tx *sql.Tx, t *table) error {
 			return err
 		}
 	}
+
+	// The plain layout does not record whether the time column was gained. A time in the key cannot have changed.
+	t.gainedTime = t.anyKey && t.time != "" && !slices.Contains(def.Key, def.EventTime.Column)
 
 	t.columnar = true
 	t.migrating = true

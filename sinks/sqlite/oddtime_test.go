@@ -137,3 +137,39 @@ func TestAppendingRowsWithoutATimeDoesNotReadTheTable(t *testing.T) {
 		t.Errorf("commit 10 reads %d blobs, and commit 60 reads %d", read[9], read[59])
 	}
 }
+
+func TestAJobGivesRowsTheirTimeAfterAMigration(t *testing.T) {
+	for _, way := range []string{"no migration", "restart", "gained by the migration"} {
+		s := newStore(t, smallSizes)
+		if way != "no migration" {
+			s.level = plainLevel
+		}
+		was := perReading(column.Timestamp)
+		b := sinks.Batch{Table: was}
+		addRow(&b, 1, false, column.NullDatum, column.Str("d"))
+		s.write(b)
+
+		def := perReading(column.Timestamp)
+		def.EventTime = ddl.EventTime{Column: "day"}
+		def.AwaitsRetention = way == "gained by the migration"
+		s.must(s.Prepare(t.Context(), []sinks.Table{def}))
+		s.settle()
+
+		if way == "restart" {
+			path := s.opt.Path
+			s.must(s.Close())
+			s.openAt(path, smallSizes)
+		}
+		s.level = feature.NewestLevel
+		s.must(s.Prepare(t.Context(), []sinks.Table{def}))
+		s.now += maxDeltaAge.Microseconds()
+		s.settle()
+
+		again := sinks.Batch{Table: def, OfJob: true}
+		addRow(&again, 1, false, column.I64(epoch), column.Str("d"))
+		s.write(again)
+		if rows := s.read(askAll(def)); len(rows) != 1 {
+			t.Errorf("%s: %q", way, rows)
+		}
+	}
+}
