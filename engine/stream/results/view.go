@@ -52,9 +52,9 @@ func (r *Store) Lookup(ids []RowID) (rows *column.Batch, found []RowID, revision
 
 func (v *View) row(slot int32) *resultRow { return &v.pages[slot>>pageBits].rows[slot%pageRows] }
 
-// slots returns the slots of the rows in a part of v.order, without the stale elements.
-func (v *View) slots(order []writeRecord) []int32 {
-	slots := make([]int32, 0, len(order))
+// appendSlots appends the slots of the rows in a part of v.order, without the stale elements.
+func (v *View) appendSlots(slots []int32, order []writeRecord) []int32 {
+	slots = slices.Grow(slots, len(order))
 	for _, x := range order {
 		if !v.stale || v.row(x.slot).seq == x.seq {
 			slots = append(slots, x.slot)
@@ -65,7 +65,7 @@ func (v *View) slots(order []writeRecord) []int32 {
 
 // List returns all rows, least recently written first.
 func (v *View) List() (rows *column.Batch, ids []RowID, revisions []uint32) {
-	slots := v.slots(v.order)
+	slots := v.appendSlots(nil, v.order)
 	ids = make([]RowID, len(slots))
 	revisions = make([]uint32, len(slots))
 	for i, slot := range slots {
@@ -89,9 +89,9 @@ func (v *View) Parts(used []bool, o batch.Order, use func(*column.Batch) bool) (
 	// Separate dictionaries keep the strings of rows that are only tested out of the parts that are passed on.
 	tested := v.newCodeMaps()
 	passed := v.newCodeMaps()
-	var within []int32
+	var slots, within []int32
 	for _, order := range parts {
-		slots := v.slots(order)
+		slots = v.appendSlots(slots[:0], order)
 		for _, r := range o.Ranges {
 			within = batch.AppendOrdinals(within[:0], len(slots))
 			within = r.Select(v.column(r.Column, slots, &tested[r.Column]), within)
@@ -113,6 +113,9 @@ func (v *View) IDsBetween(ordinal int, from, to int64) (ids map[RowID]bool, earl
 	ids = map[RowID]bool{}
 	earliest = to
 	for _, page := range v.pages {
+		if ordinal >= 0 && isAfter(page.cols[ordinal], to) {
+			continue
+		}
 		for row := range page.rows {
 			at := from
 			if ordinal >= 0 && !page.cols[ordinal].IsNull(row) {
@@ -125,6 +128,11 @@ func (v *View) IDsBetween(ordinal int, from, to int64) (ids map[RowID]bool, earl
 		}
 	}
 	return ids, earliest
+}
+
+// isAfter reports whether all rows have a time, which is later than at.
+func isAfter(times *column.Column, at int64) bool {
+	return len(times.I64) > 0 && !times.HasNulls() && slices.Min(times.I64) > at
 }
 
 // batch copies the used columns of the rows in slots, or all columns if used is nil. The columns get new dictionaries,
