@@ -255,6 +255,37 @@ func TestARuleWithoutByIsJudgedPerDevice(t *testing.T) {
 	}
 }
 
+// One bus is full for several periods. Then it empties, and the other bus has more passengers.
+func TestARuleWithoutByHasOneEpisodeOverSeveralPeriods(t *testing.T) {
+	const period = "time_bucket(INTERVAL 5 SECONDS, time)"
+	const windows = fromDoor + "GROUP BY window(time, '5 seconds')"
+	for query, want := range map[string]string{
+		"SELECT " + period + " AS time, bus, max(n) AS n" + fromDoor + "GROUP BY " + period + ", bus":   "b0 firing",
+		"SELECT " + period + " AS time, max(n) AS n" + fromDoor + "GROUP BY " + period:                  "firing",
+		"SELECT floor(unix_timestamp(time) / 5) AS slot, bus, max(n) AS n" + fromDoor + "GROUP BY 1, 2": "b0 firing",
+		"SELECT window.start AS time, max_by(bus, n) AS bus, max(n) AS n" + windows:                     "firing",
+		"SELECT max(time) AS time, max_by(bus, n) AS bus, max(n) AS n" + windows:                        "firing",
+		"SELECT max(time) AS time, bus, max(n) AS n" + windows + ", bus":                                "b0 firing",
+
+		"SELECT * FROM (SELECT window.start AS time, bus, max(n) AS n" + windows + ", bus) " +
+			"QUALIFY row_number() OVER (PARTITION BY time ORDER BY n DESC) = 1": "firing",
+		"SELECT * FROM STREAM door QUALIFY row_number() OVER (PARTITION BY bus ORDER BY time DESC) = 1": "b0 firing",
+	} {
+		w := sourceNetwork(t, engine.Level, declare("q", "AS "+query), "from: q, expr: n >= 60")
+		drive := func(first, second int64) {
+			for range 10 {
+				w.read(w.links[0], first)
+				w.read(w.links[1], second)
+			}
+		}
+
+		drive(70, 20)
+		w.expectActive(query, want)
+		drive(10, 20)
+		w.expectActive(query)
+	}
+}
+
 func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
 	w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", "from: door, expr: n >= 60")
 	w.read(w.links[0], 70)

@@ -5,6 +5,7 @@ import (
 
 	"signalbox/engine/alert"
 	"signalbox/engine/analyze"
+	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/plan/coverage"
 	"signalbox/engine/sql"
@@ -68,18 +69,67 @@ func (s *State) withDefaultBy(r alert.Rule, relations *Catalog, known analyze.Ca
 
 // deviceKey returns the columns that tell the devices of a relation apart, or nil. A table without a key of its own has
 // that of its stream, if it has the columns.
+//
+// Only unchanged copies count, and no times. An alert for a day, a trip number or the warmest device of a window would
+// get no further row that could end it.
 func (c *Catalog) deviceKey(r *Relation) []string {
-	if len(r.Entity) > 0 {
-		return r.Entity
+	copied := c.copiedColumns(r)
+	lacks := func(name string) bool {
+		i := Ordinal(r.Schema, name)
+		return i < 0 || !copied[i] || canSelectBy(r.Schema.Fields[i].Type)
+	}
+
+	if r.Kind == KindStream || len(r.Key) > 0 {
+		return slices.DeleteFunc(slices.Clone(r.Entity), lacks)
 	}
 
 	for _, source := range c.Dependencies(r.Reads) {
-		lacks := func(name string) bool { return Ordinal(r.Schema, name) < 0 }
 		if source.Kind == KindStream && len(source.Entity) > 0 && !slices.ContainsFunc(source.Entity, lacks) {
 			return source.Entity
 		}
 	}
 	return nil
+}
+
+// copiedColumns reports for each column whether it is an unchanged copy of a column of a stream or static table. Of a
+// ranking, only the partition counts, because the other columns are those of whichever row wins.
+func (c *Catalog) copiedColumns(r *Relation) []bool {
+	return Derived(c, r, "copied columns", func() []bool {
+		copied := make([]bool, len(r.Schema.Fields))
+		for i := range copied {
+			copied[i] = r.Kind != KindStreaming || c.isCopy(r.Query.Root, i)
+		}
+		return copied
+	})
+}
+
+// isCopy implements copiedColumns for output column i of a node. i is -1 for a computed value.
+func (c *Catalog) isCopy(node plan.Node, i int) bool {
+	if i < 0 || i >= len(node.Schema().Fields) {
+		return false
+	}
+
+	switch n := node.(type) {
+	case *plan.Scan:
+		input := c.Find(n.Table)
+		return input != nil && i < len(input.Schema.Fields) && c.copiedColumns(input)[i]
+	case *plan.Project:
+		return c.isCopy(n.Input, plainColumn(n.Exprs[i]))
+	case *plan.Aggregate:
+		return i < len(n.Keys) && c.isCopy(n.Input, plainColumn(n.Keys[i]))
+	case *plan.Analytic:
+		partitions := slices.ContainsFunc(n.Partition, func(e expr.Expr) bool { return plainColumn(e) == i })
+		return (partitions || !slices.ContainsFunc(n.Calls, isRank)) && c.isCopy(n.Input, i)
+	case *plan.Join:
+		return c.isCopy(n.Left, i) || n.Kind != plan.Mark && c.isCopy(n.Right, i-len(n.Left.Schema().Fields))
+	}
+
+	inputs := plan.Inputs(node)
+	return len(inputs) > 0 && !slices.ContainsFunc(inputs, func(input plan.Node) bool { return !c.isCopy(input, i) })
+}
+
+func isRank(call plan.AnalyticCall) bool {
+	return call.Name == "row_number" || call.Name == "rank" || call.Name == "dense_rank"
 }
 
 // PeriodOf returns the function that maps the time of a reading to the time of a rule's row for it. It returns nil if
