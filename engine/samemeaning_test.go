@@ -215,6 +215,24 @@ func TestATableWithoutAWatermarkTakesLateReadings(t *testing.T) {
 	}
 }
 
+// No repair could add the reading, because history keeps less than such a period by default.
+func TestALongPeriodWithoutAWatermarkTakesAReadingThatIsMonthsLate(t *testing.T) {
+	for _, period := range []string{
+		"date_trunc('MONTH', time)", "date_format(time, 'yyyy-MM')", "year(time), month(time)", "trunc(time, 'MM')",
+		"date_trunc('MONTH', from_utc_timestamp(time, 'Europe/Berlin'))", "year(time)", "window(time, '30 days')",
+	} {
+		for from, later := range map[string]int64{"s": 800, "s DEDUP BY (amps, time)": 360} {
+			s := newMeterSite(t, "CREATE STREAMING TABLE x AS SELECT sum(kwh) AS kwh FROM STREAM "+from+" GROUP BY "+period, nil)
+			for i, days := range []int64{0, later, later, 0} {
+				s.offer(meterStart+days*24*meterHour, meterReading{amps: int64(i), kwh: float64(i + 1)})
+			}
+			if got := s.rows(); got != "5 5" {
+				t.Errorf("%s by %s: the rows are %s, want 5 5", from, period, got)
+			}
+		}
+	}
+}
+
 // The reference has room for all groups, and keeps them for ever.
 func TestPeriodsCloseWithoutAWatermark(t *testing.T) {
 	const union = "(SELECT time, kwh FROM STREAM s UNION ALL SELECT time, 2 * kwh FROM STREAM s WHERE kwh > 9)"

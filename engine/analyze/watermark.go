@@ -108,6 +108,8 @@ func (a *analyzer) closingByWatermark(q *sql.Query, written *plan.Query) *plan.Q
 	if !a.opt.Revises(closing) {
 		return nil
 	}
+
+	closing.ClosesPeriods = true
 	return closing
 }
 

@@ -159,7 +159,10 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 	// Without any lateness, as in a replay, closed periods would lose readings.
 	var revises func(*plan.Query) bool
 	if opts.StateTTL == 0 && (s.Lateness > 0 || declaresLateness(st)) {
-		revises = func(q *plan.Query) bool { return stream.Revises(q, *s.Level) && !waitsForUnboundedTime(q, *s.Level) }
+		revises = func(q *plan.Query) bool {
+			staysOpen := !declaresLateness(st) && hasLongPeriods(q) && !plan.Any(q.Root, needsWatermark)
+			return !staysOpen && stream.Revises(q, *s.Level) && !waitsForUnboundedTime(q, *s.Level)
+		}
 	}
 
 	q, errs := analyze.All(st.Query, s.withOptionalColumns(known), analyze.Options{
@@ -225,6 +228,27 @@ func (s *State) declareStreamingTable(st *sql.CreateStreamingTable, known analyz
 	return r, nil
 }
 
+// hasLongPeriods reports whether the late readings of a query cannot be left to a repair. A repair needs every reading of
+// the period, and by default history no longer has those of a month when it has ended. Without a WATERMARK, such periods
+// therefore stay open while there is room, or for a year if another operator needs the watermark.
+func hasLongPeriods(q *plan.Query) bool {
+	const moreThanAWeek = 8 * 24 * 3600 * 1_000_000
+	return plan.Period(q.Root) >= moreThanAWeek
+}
+
+// needsWatermark reports whether an operator relies on a watermark to free its state.
+func needsWatermark(n plan.Node) bool {
+	switch n := n.(type) {
+	case *plan.Dedup:
+		return plan.IsStreaming(n)
+	case *plan.Join:
+		return plan.IsStreaming(n.Left) && plan.IsStreaming(n.Right)
+	case *plan.Explode:
+		return n.ClosesPeriods
+	}
+	return false
+}
+
 // lateness returns the allowed_lateness (µs) of a table. It prefers the value that was decided before, as in a
 // snapshot, and then the table's option. Otherwise it returns the engine's default, if late readings can revise the
 // query.
@@ -240,7 +264,8 @@ func (s *State) lateness(st *sql.CreateStreamingTable, q *plan.Query, opts plan.
 		parts, ok := n.(*plan.Explode)
 		return ok && parts.ClosesPeriods
 	})
-	if closesParts || (plan.WaitsForLater(q.Root) && stream.Revises(q, feature.Retractions.Level())) {
+	closesLongPeriods := q.ClosesPeriods && hasLongPeriods(q)
+	if closesParts || closesLongPeriods || (plan.WaitsForLater(q.Root) && stream.Revises(q, feature.Retractions.Level())) {
 		return max(s.Lateness, waitLateness(q.Root, was.Planned))
 	}
 	return s.Lateness

@@ -426,6 +426,9 @@ type Query struct {
 	Clock     *expr.Clock // what current_timestamp() reads in a continuous query, nil without one
 	Notes     []string    // assumptions and pitfalls that the analyser found, and what to write instead
 	Notices   []string    // warnings for whoever declares the query, or reads its ad hoc result
+
+	// ClosesPeriods is set if the periods close, although they would stay open in the query as it is written.
+	ClosesPeriods bool
 }
 
 // Options are the options of a streaming table (CREATE STREAMING TABLE … OPTIONS).
