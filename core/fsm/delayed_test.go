@@ -125,6 +125,19 @@ func TestDefaultLatenessDoesNotWaitForAClockThatIsDaysBehind(t *testing.T) {
 	}
 }
 
+func TestAFeedWhoseDelayVariesAroundTheIdleTimeoutIsNoProblem(t *testing.T) {
+	w := newNetwork(t, engine.Level, 2, "")
+	feed := w.links[0]
+	for range 3 {
+		feed.slow = 15 * second
+		for range 50 {
+			w.readFrozen(feed, 1, 1)
+			feed.slow = min(feed.slow, 40*second)
+			w.expectAgent("live: .")
+		}
+	}
+}
+
 // StreamHeldBack fires on the reason.
 func TestAHealthyLateFeedIsNoProblem(t *testing.T) {
 	for name, trouble := range map[string]func(*network, *link){
@@ -141,7 +154,6 @@ func TestAHealthyLateFeedIsNoProblem(t *testing.T) {
 			feed := w.links[0]
 			w.pass(40)
 			w.readFrozen(feed, 1, 40)
-			w.pass(30) // until then, windows wait for it
 			for range 60 {
 				w.pass(1)
 				w.expectAgent("live: .")

@@ -127,10 +127,14 @@ func (r *registry) longestLag(c Clock, a *agent) Lag {
 
 // lateByDesign reports whether a frontier's delay is that of a slow feed, and no cause for concern.
 func (r *registry) lateByDesign(c Clock, a *agent, f *frontier) bool {
-	if r.features.Has(feature.LateFeeds) && r.classify(c, a, f).reason == stream.ReasonDelayed {
-		return true
-	}
 	healthy := !f.skewed && r.advances(c, a, f)
+	if r.features.Has(feature.LateFeeds) {
+		// Windows wait for a feed whenever its delay rises above the idle timeout, which a varying delay does again and again.
+		holdsReadings := a.sourceBehind || a.linger >= r.limits.IdleTimeout
+		if healthy && !holdsReadings || r.classify(c, a, f).reason == stream.ReasonDelayed {
+			return true
+		}
+	}
 	return r.features.Has(feature.FarBehindAgents) && a.keepsClocks && healthy
 }
 
