@@ -1,5 +1,5 @@
 // Package textfile reads the text files that people write, such as configuration, SQL, tables, recordings, secrets and
-// certificates. It accepts UTF-8 and UTF-16, with or without a byte order mark, and returns UTF-8.
+// certificates. It accepts UTF-8 with or without a byte order mark, and UTF-16 with one, and returns UTF-8.
 //
 // Anything else gives ErrNotText. The package never guesses at characters. A reader of another format, such as
 // workbooks, recognizes that format itself.
@@ -61,6 +61,7 @@ func Lines(r io.Reader) io.Reader {
 	text := bufio.NewReaderSize(decoded(r), bufferBytes)
 	start, _ := text.Peek(4) // a later read reports any error again
 
+	// UTF-16 without a mark is valid UTF-8 as long as its characters are ASCII, but half of its bytes are zero.
 	if slices.ContainsFunc(start, isBinary) {
 		return readFunc(func([]byte) (int, error) { return 0, ErrNotText })
 	}
@@ -78,16 +79,11 @@ func isBinary(c byte) bool { return c < '\t' || (c > '\r' && c < '\x1b') }
 
 const bufferBytes = 64 << 10
 
-// decoded drops a byte order mark, and converts UTF-16. A read returns all the text that has arrived, where the library
-// returns 4 KiB, because callers recognize a format by their first read.
+// decoded drops a byte order mark, and converts the text that follows one of UTF-16. A read returns all the text that
+// has arrived, where the library returns 4 KiB, because callers recognize a format by their first read.
 func decoded(r io.Reader) io.Reader {
 	raw := bufio.NewReaderSize(r, bufferBytes)
-	start, err := raw.Peek(4)
-	if err != nil && err != io.EOF {
-		return readFunc(func([]byte) (int, error) { return 0, err })
-	}
-
-	text := transform.NewReader(raw, unicode.BOMOverride(unmarkedDecoder(start)))
+	text := transform.NewReader(raw, unicode.BOMOverride(transform.Nop))
 	return readFunc(func(p []byte) (int, error) {
 		n, err := text.Read(p)
 		for err == nil && n < len(p) && raw.Buffered() > 0 {
@@ -97,19 +93,6 @@ func decoded(r io.Reader) io.Reader {
 		}
 		return n, err
 	})
-}
-
-// unmarkedDecoder returns the decoder for a text without a byte order mark. Two ASCII characters of UTF-16 have two zero
-// bytes, which no text in UTF-8 has.
-func unmarkedDecoder(start []byte) transform.Transformer {
-	switch {
-	case len(start) < 4:
-	case start[1] == 0 && start[3] == 0:
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder()
-	case start[0] == 0 && start[2] == 0:
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder()
-	}
-	return transform.Nop
 }
 
 type readFunc func([]byte) (int, error)

@@ -25,7 +25,6 @@ func TestReader(t *testing.T) {
 	for name, text := range map[string]string{
 		"plain": want, "mark": "\ufeff" + want, "Windows": strings.ReplaceAll(want, "\n", "\r\n"), "old Mac": strings.ReplaceAll(want, "\n", "\r"),
 		"UTF-16": utf16("little"), "UTF-16, big": utf16("big"),
-		"UTF-16 without a mark": utf16("little")[2:], "UTF-16 without a mark, big": utf16("big")[2:],
 	} {
 		for _, in := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
 			if got, err := io.ReadAll(Reader(in)); err != nil || string(got) != want {
@@ -44,7 +43,8 @@ func TestOtherEncodingsAreRefused(t *testing.T) {
 	for name, text := range map[string]string{
 		"Windows-1252":               "K\xfcche",
 		"Windows-1252 behind a mark": "\ufeffK\xfcche",
-		"UTF-32 without a mark":      "i\x00\x00\x00d\x00\x00\x00",
+		"UTF-16 without a mark":      "i\x00d\x00\n\x00",
+		"the same, big-endian":       "\x00i\x00d\x00\n",
 		"UTF-32":                     "\xff\xfe\x00\x00i\x00\x00\x00",
 		"zip":                        "PK\x03\x04 a.csv",
 		"gzip":                       "\x1f\x8b\x08\x00",
@@ -57,6 +57,9 @@ func TestOtherEncodingsAreRefused(t *testing.T) {
 }
 
 func TestLines(t *testing.T) {
+	if _, err := io.ReadAll(Lines(strings.NewReader("a\x00 \x00b\x00"))); !errors.Is(err, ErrNotText) {
+		t.Errorf("UTF-16 without a mark: %v", err)
+	}
 	if _, err := io.ReadAll(Lines(strings.NewReader("\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"))); !errors.Is(err, ErrNotText) {
 		t.Errorf("a workbook of an old Excel: %v", err)
 	}
