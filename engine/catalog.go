@@ -105,7 +105,7 @@ func (c *catalog) add(r *relation) {
 	c.longPeriods[r] = c.HasLongPeriods(r.Relation)
 	owned := c.OwnedRows(r.Relation)
 	if r.Destinations.CassandraTable != "" {
-		owned.Device = c.deviceColumns(r, sameKey)
+		owned.Device = c.deviceColumns(r, ddl.SameKey)
 	}
 	c.owned[r] = owned
 	c.dating[r] = c.Dating(r.Relation)
