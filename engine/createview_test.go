@@ -128,3 +128,31 @@ func TestRulesRefuseViewsThatHideTheEndOfAnAlert(t *testing.T) {
 		t.Errorf("the edit of the view: %v", err)
 	}
 }
+
+func TestARuleWithoutByFollowsARenamedDeviceKey(t *testing.T) {
+	const script = `
+		CREATE STREAM keyed (time TIMESTAMP, bus STRING, speed DOUBLE) OPTIONS (key 'bus');
+		CREATE VIEW named (time, vehicle, speed) AS SELECT * FROM STREAM keyed;
+		CREATE STREAMING TABLE copied AS SELECT time, bus AS vehicle, speed FROM STREAM keyed;
+		CREATE STREAMING TABLE again AS SELECT time, vehicle AS car, speed FROM STREAM copied;
+		CREATE STREAMING TABLE initials AS SELECT time, left(bus, 1) AS vehicle, speed FROM STREAM keyed;
+		CREATE STREAMING TABLE fastest AS SELECT time, bus AS vehicle, speed FROM STREAM keyed
+		QUALIFY speed >= max(speed) OVER (ORDER BY time);`
+	e := withTariff(t)
+	commitFiles(t, e, script)
+
+	for from, want := range map[string]string{
+		"named":                                "vehicle",
+		"copied":                               "vehicle",
+		"again":                                "car",
+		"copied JOIN tariff ON vehicle = site": "vehicle",
+		"initials":                             "",
+		"fastest":                              "",
+	} {
+		commitFiles(t, e, "", "from: "+from+", expr: speed > 20")
+		restored := throughSnapshot(t, e, engine.DefaultOptions())
+		if got := strings.Join(restored.Rules()[0].By, ","); got != want {
+			t.Errorf("from %s: by is %q, want %q", from, got, want)
+		}
+	}
+}

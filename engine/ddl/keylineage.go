@@ -4,8 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"signalbox/engine/analyze"
 	"signalbox/engine/plan"
 	"signalbox/engine/plan/lineage"
+	"signalbox/engine/sql"
 	"signalbox/internal/lists"
 )
 
@@ -49,4 +51,26 @@ func (c *Catalog) keyLineageOfPlan(root plan.Node, key []string, matches KeyMatc
 		rows.Retracts = false // so that ranking across devices counts as mixing them
 		return rows
 	})
+}
+
+// keyCopiesIn returns the columns of a FROM clause that copy the device key of a stream, whatever their names. It returns
+// nil if there are none, or if the rows mix several devices.
+func (s *State) keyCopiesIn(from sql.Relation, relations *Catalog, known analyze.Catalog) []string {
+	all := &sql.Select{Items: []sql.SelectItem{{Expr: &sql.Star{}}}, From: from}
+	read := &recordingCatalog{Catalog: known}
+	q, err := analyze.Query(&sql.Query{Body: all}, s.withOptionalColumns(read),
+		analyze.Options{Streaming: true, Live: true, Level: s.Level, Budget: s.budget})
+	if err != nil {
+		return nil
+	}
+
+	for _, stream := range relations.Dependencies(read.names()) {
+		if stream.Kind != KindStream || len(stream.Entity) == 0 {
+			continue
+		}
+		if rows := relations.keyLineageOfPlan(q.Root, stream.Entity, SameKey); rows.Key() != nil && !rows.Mixed {
+			return lists.Map(rows.Key(), func(i int) string { return q.Root.Schema().Fields[i].Name })
+		}
+	}
+	return nil
 }

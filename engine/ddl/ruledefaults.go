@@ -50,19 +50,21 @@ func (s *State) withDefaultBy(r alert.Rule, relations *Catalog, known analyze.Ca
 		return r
 	}
 
-	// A join may make the plain names ambiguous, and a subquery may lack the columns.
+	byDevice := r
+	byDevice.ByDevice = true
+	tryKey := func(prefix string, key []string) bool {
+		byDevice.By = lists.Map(key, func(name string) string { return prefix + sql.QuoteName(name) })
+		return len(key) > 0 && s.planRule(&Rule{}, byDevice, &recordingCatalog{Catalog: known}, true) == nil
+	}
+
+	// A join may make the plain names ambiguous, and a table, view or subquery may rename the columns or lack them.
 	qualifier := sources[0].Name
 	if sources[0].Alias != nil {
 		qualifier = sources[0].Alias.Name
 	}
 	key := relations.deviceKey(relations.Find(sources[0].Name))
-	for _, prefix := range []string{"", sql.QuoteName(qualifier) + "."} {
-		byDevice := r
-		byDevice.By = lists.Map(key, func(name string) string { return prefix + sql.QuoteName(name) })
-		byDevice.ByDevice = true
-		if len(key) > 0 && s.planRule(&Rule{}, byDevice, &recordingCatalog{Catalog: known}, true) == nil {
-			return byDevice
-		}
+	if tryKey("", key) || tryKey(sql.QuoteName(qualifier)+".", key) || tryKey("", s.keyCopiesIn(from, relations, known)) {
+		return byDevice
 	}
 	return r
 }
