@@ -156,3 +156,16 @@ func TestARuleWithoutByFollowsARenamedDeviceKey(t *testing.T) {
 		}
 	}
 }
+
+func TestRetiringEndsAlertsThatRenameTheKey(t *testing.T) {
+	e := withTariff(t)
+	commitFiles(t, e, "CREATE VIEW named AS SELECT time, bus AS vehicle, speed FROM STREAM bus",
+		"from: named, expr: speed > 20, by: [vehicle]")
+	apply(t, e, busInput(1, second, busRow{t: second, bus: "a", speed: 30}, busRow{t: second, bus: "b", speed: 30}))
+
+	if _, err := e.Retire("bus", map[string]string{"bus": "a"}, "sold"); err != nil {
+		t.Fatal(err)
+	}
+	apply(t, e, busInput(2, 2*second))
+	checkAnswers(t, e, map[string]string{"SELECT labels.vehicle FROM alerts WHERE state = 'firing'": "b"})
+}

@@ -35,7 +35,7 @@ func (e *Engine) Retire(stream string, key map[string]string, why string) (strin
 		r.rememberRetired(key)
 	}
 
-	if rules := e.alerts.Retire(stream, key, why, false); len(rules) > 0 {
+	if rules := e.retireFromRules(stream, key, why); len(rules) > 0 {
 		done = append(done, "these rules no longer watch it: "+strings.Join(rules, ", "))
 	}
 	if len(expiring) > 0 {
@@ -50,6 +50,25 @@ func (e *Engine) Retire(stream string, key map[string]string, why string) (strin
 			"no table and no rule of %s has this device now. Write its name as the tables show it", stream)
 	}
 	return strings.Join(done, "; "), nil
+}
+
+// retireFromRules ends the alerts of a device, and returns the names of the rules that knew it. A label names the device
+// if it has the name of the key's column, or copies that column.
+func (e *Engine) retireFromRules(stream string, key map[string]string, why string) []string {
+	rules := e.alerts.Retire(stream, key, why, false)
+	device := e.traceDevice(Selector{Name: stream, Key: key})
+	if device == nil || !e.features().Has(feature.ForgottenAlerts) {
+		return rules
+	}
+
+	device.eachAlertKey(e, func(rule int, labels map[string]string) {
+		ended, name := e.alerts.Set().Forget(rule, labels, e.now(), why)
+		e.alerts.Queue(ended)
+		if name != "" && !slices.Contains(rules, name) {
+			rules = append(rules, name)
+		}
+	})
+	return rules
 }
 
 // maxRetirements is how many retired devices a stream remembers.
