@@ -140,6 +140,9 @@ func (s *sender) classifySuccess(r *request, res *response) answer {
 	return answer{}
 }
 
+// unavailable lists the statuses by which a gateway answers in place of the page that was asked for.
+var unavailable = []int{http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+
 // classifySeeOther interprets a 303, by which a server says that it has processed the request (RFC 9110, 15.4.4).
 // Gateways also send it to lead to a login, so it counts only if the same server shows a result that is no web page.
 func (s *sender) classifySeeOther(ctx context.Context, r *request, res *response) answer {
@@ -153,7 +156,7 @@ func (s *sender) classifySeeOther(ctx context.Context, r *request, res *response
 		to.User = from.User
 		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, to.String(), nil) // to is a valid URL
 		shown, err := s.call(req)
-		if err != nil {
+		if err != nil || slices.Contains(unavailable, shown.StatusCode) {
 			return answer{verdict: busy, err: fmt.Errorf("%s, which does not answer; the request is repeated", s.describe(r, res))}
 		}
 

@@ -82,6 +82,7 @@ func TestWhatAnAnswerMeans(t *testing.T) {
 		{batch: two, status: 200, body: bulk(201, 429), want: "lane waits"},
 		{batch: two, status: 200, body: bulk(403, 403), want: "lane waits"},
 		{batch: asPayloads(two, true), status: 200, body: bulk(409, 201), want: "refused [0]"},
+		{batch: two, status: 200, body: bulk(409, 201), declared: Options{SuccessStatuses: []int{200, 409}}, want: "delivered"},
 		{batch: two, status: 207, body: `[{"status":422},{"status":201}]`, want: "refused [0]"},
 		{batch: two, status: 207, body: `{"results":[{"code":201}]}`, want: "delivered"},
 		{batch: two, status: 207, body: `<multistatus/>`, want: "set aside"},
@@ -89,6 +90,10 @@ func TestWhatAnAnswerMeans(t *testing.T) {
 		{batch: one, status: 200, body: `{"errors":[],"data":{}}`, want: "delivered"},
 		{batch: two, status: 201, body: `[{"status":500},{"status":404}]`, want: "delivered"}, // an echo of the rows
 		{batch: asPayloads(events(ddl.JSONObject, 1, `a:{"errors":[7]}`), true), status: 201, body: `{"errors":[7]}`, want: "delivered"},
+		{batch: asPayloads(events(ddl.JSONObject, 1, `a:{"errors":true}`), true), status: 201, body: `{"errors":true}`, want: "delivered"},
+		{batch: asPayloads(events(ddl.JSONObject, 1, `a:{"errors":7}`), true), status: 200, body: `{"errors":["full"]}`, want: "refused [0]"},
+		{batch: events(ddl.JSONObject, 1, "a:errors"), status: 200, body: `{"errors":["no such van"]}`, want: "set aside"},
+		{batch: events(ddl.JSONObject, 1, "a:errors"), status: 200, body: `{"errors":true}`, want: "set aside"},
 
 		{batch: points(1, "a:1"), status: 200, body: "OK", want: "delivered"},
 		{batch: points(1, "a:1"), status: 200, body: signIn, want: "table waits"},
@@ -99,6 +104,23 @@ func TestWhatAnAnswerMeans(t *testing.T) {
 		c.declared.URL = r.URL
 		if err := write(t, open(t, c.declared), c.batch); fate(err) != c.want {
 			t.Errorf("%d %s: got %s, want %s: %v", c.status, c.body, fate(err), c.want, err)
+		}
+	}
+}
+
+func TestA303IsNoDeliveryWhileItsTargetIsUnavailable(t *testing.T) {
+	for status, want := range map[int]string{502: "endpoint waits", 503: "endpoint waits", 404: "delivered", 501: "delivered"} {
+		r := newReceiver(t)
+		r.answers(func(c *call, head http.Header) (int, string) {
+			if c.body == "" {
+				return status, signIn
+			}
+			head.Set("Location", "/elsewhere")
+			return http.StatusSeeOther, ""
+		})
+
+		if err := write(t, open(t, Options{URL: r.URL}), events(ddl.JSONObject, 1, "a:1")); fate(err) != want {
+			t.Errorf("%d: got %s, want %s: %v", status, fate(err), want, err)
 		}
 	}
 }

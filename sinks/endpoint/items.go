@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 )
 
@@ -16,22 +17,27 @@ import (
 // errorsFlag matches a JSON object that has "errors": true among its first, scalar fields. It needs no complete body.
 var errorsFlag = regexp.MustCompile(`^\s*\{[^{\[]*"errors"\s*:\s*true`)
 
+// These match a field errors of a request that would look like a failure in an answer.
+var (
+	sentList = regexp.MustCompile(`"errors"\s*:\s*\[\s*[^\s\]]`)
+	sentFlag = regexp.MustCompile(`"errors"\s*:\s*true`)
+)
+
 // hasErrors reports whether a body has a field errors that is true, or is a list with an element. It ignores that field
-// if the request has one too, because many APIs return what they have stored.
+// if the request has one of the same form, because many APIs return what they have stored.
 func hasErrors(r *request, body []byte) bool {
-	field := []byte(`"errors"`)
-	if !bytes.Contains(body, field) {
+	if !bytes.Contains(body, []byte(`"errors"`)) {
 		return false
 	}
 
 	var object struct{ Errors any }
 	_ = json.Unmarshal(body, &object) // any other form has no such field
 	if list, isList := object.Errors.([]any); isList {
-		return len(list) > 0 && !bytes.Contains(r.body, field)
+		return len(list) > 0 && !sentList.Match(r.body)
 	}
 
 	isFlagged := object.Errors == true || errorsFlag.Match(body)
-	return isFlagged && (bytes.Contains(body, []byte(`"items"`)) || !bytes.Contains(r.body, field))
+	return isFlagged && (bytes.Contains(body, []byte(`"items"`)) || !sentFlag.Match(r.body))
 }
 
 // reportsFailure reports whether a response without an item for each row says that some row may have failed.
@@ -65,7 +71,7 @@ func (s *sender) readItems(r *request, res *response) (answers []answer) {
 		if status == 0 {
 			return nil
 		}
-		if status/100 == 2 {
+		if status/100 == 2 || slices.Contains(s.opt.SuccessStatuses, status) {
 			answers = append(answers, answer{})
 			continue
 		}
