@@ -162,10 +162,19 @@ func (e envelope) readPaging(p *page, depth int) {
 	}
 }
 
+// templateExpression matches a part of a URI template, such as {&sort}. Without values it expands to nothing (RFC 6570).
+var templateExpression = regexp.MustCompile(`\{[?&#/.;][^{}]*\}`)
+
 // linkIn returns the URL in a field that names the next page, or "" if it has a cursor or a flag. name is its plainName.
 func linkIn(name string, value json.RawMessage) string {
-	var object struct{ Href string } // as in HAL and JSON:API
+	var object struct { // as in HAL and JSON:API
+		Href      string
+		Templated any
+	}
 	if json.Unmarshal(value, &object) == nil {
+		if object.Templated == true {
+			return templateExpression.ReplaceAllString(object.Href, "")
+		}
 		return object.Href
 	}
 

@@ -116,6 +116,8 @@ func TestHTTPReadsTheWholeAnswerOrFails(t *testing.T) {
 		{first: `{"_links": {"next": {"href": "@/2"}}, "data": ` + a + `}`, second: `{"data": ` + b + `}`, rows: "data", want: both},
 		{first: `{"@context": "http://inner/$metadata#t", "@nextLink": "2", "value": ` + a + `}`, second: `{"value": ` + b + `}`, want: both},
 		{first: `{"@context": "$metadata#t", "@nextLink": "?skip=1", "value": ` + a + `}`, second: `{"value": ` + b + `}`, want: both},
+		{first: `{"_links": {"next": {"href": "@/2{?sort}{&x,y}", "templated": true}}, "data": ` + a + `}`,
+			second: `{"data": ` + b + `}`, rows: "data", want: both},
 		{first: `{"_links": {"next": {"href": null}}, "data": ` + a + `}`, rows: "data", want: "a|1"},
 		{first: `{"incomplete_results": true, "total_count": 1, "data": ` + a + `}`, rows: "data", want: "error: has left rows out"},
 		{first: `{"incomplete_results": false, "truncated": false, "last": true, "total_pages": 1, "data": ` + a + `}`, rows: "data", want: "a|1"},
