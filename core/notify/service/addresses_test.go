@@ -3,6 +3,7 @@ package service_test
 import (
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 
 	"signalbox/core/notify/service"
@@ -32,6 +33,29 @@ func TestParametersOfAddressesChooseTheURL(t *testing.T) {
 func TestTeamsAddressesWithoutAWorkflowAreRefused(t *testing.T) {
 	for _, address := range []string{"teams://", "teams://group@tenant/alt/owner/extra?host=example.webhook.office.com"} {
 		if service.Check(address) == nil {
+			t.Errorf("%s is accepted", address)
+		}
+	}
+}
+
+func TestNothingIsSentIfAParameterWouldBeIgnored(t *testing.T) {
+	for address, parameter := range map[string]string{
+		"pushover://shoutrrr:token@user?priority=1":  "EncryptionKey=" + strings.Repeat("ab", 32),
+		"telegram://12345:token@telegram?chats=-100": "apiurl=https://bots.example",
+		"ntfy://push.example/cold?priority=5":        "token=tk_secret",
+		"discord://token@123?username=box":           "mentions=everyone",
+	} {
+		if err := service.Check(address); err != nil {
+			t.Errorf("%s: %v", address, err)
+		}
+
+		address += "&" + parameter
+		server := mock(func(r request) (int, http.Header, string, error) {
+			t.Errorf("%s went to %s", address, r.URL)
+			return http.StatusOK, nil, `{"ok":true}`, nil
+		})
+		_, err := service.New(server).Send(t.Context(), address, message("warm"))
+		if err == nil || service.Check(address) == nil {
 			t.Errorf("%s is accepted", address)
 		}
 	}

@@ -164,10 +164,28 @@ func (c *Client) sender(u *url.URL) func(context.Context, *url.URL, Message) (st
 	}
 }
 
+// unsupportedParams lists, by scheme, query parameters that the library accepts and the adapters do not implement. If
+// they were ignored, a message could go out unencrypted, to another server, or without alerting anybody.
+var unsupportedParams = map[string][]string{
+	"discord":  {"mentions", "thread_name"},
+	"matrix":   {"skiptlsverify"},
+	"ntfy":     {"token"},
+	"pushover": {"encryptionkey", "key", "expire", "retry"},
+	"signal":   {"skiptlsverify"},
+	"smtp":     {"clientid", "clientsecret", "refreshtoken", "scopes", "tokenurl"},
+	"telegram": {"apiurl", "skiptlsverify"},
+}
+
 func parse(address string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	if err != nil {
 		return nil, errors.New("this is no address") // the error of url.Parse would reveal secrets in the address
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(u.Query())) {
+		if slices.Contains(unsupportedParams[u.Scheme], strings.ToLower(key)) {
+			return nil, &Failure{Final: true, Why: fmt.Sprintf("%s addresses do not support the parameter %s: remove it", u.Scheme, key)}
+		}
 	}
 	return u, nil
 }
