@@ -99,8 +99,18 @@ func Check(read func(into any) error) error {
 	if err := r.checkNotConcealed(); err != nil {
 		return err
 	}
-	_, err := r.compile()
-	return err
+	c, err := r.compile()
+	if err != nil {
+		return err
+	}
+
+	// A stored receiver is not checked for this, because the library becomes stricter between releases. Its recipients
+	// then fail one by one, and the status reports them.
+	isOfService := c.kind != "" && !slices.Contains(ownSchemes, c.kind)
+	if isOfService && !strings.Contains(r.URL, "${") && service.Check(r.URL) != nil {
+		return document.At("url", "a part of this address is missing or wrong: %s; docs/alerts.md has the other services", urlHelp)
+	}
+	return nil
 }
 
 func parse(d ddl.Document) (*receiver, error) {
@@ -317,12 +327,6 @@ func checkURL(text string) (kind string, err error) {
 		return "", fmt.Errorf("the host name is missing")
 	case isMQTT(u.Scheme):
 		return u.Scheme, checkBrokerURL(u)
-	}
-
-	if !strings.Contains(text, "${") && !slices.Contains(ownSchemes, u.Scheme) {
-		if err := service.Check(text); err != nil {
-			return "", fmt.Errorf("a part of this address is missing or wrong: %s; docs/alerts.md has the other services", urlHelp)
-		}
 	}
 	return u.Scheme, nil
 }
