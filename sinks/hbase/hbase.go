@@ -140,6 +140,8 @@ func (s *Sink) blame(ctx context.Context, table string, err error) error {
 // needed.
 const maxAnswer = 1 << 20
 
+var errLargeAnswer = errors.New("the gateway's answer is larger than 1 MiB (maxAnswer)")
+
 // request sends one request with in as its JSON body, and decodes the response into out. Either may be nil. A status of 300
 // or above is returned as a *statusError.
 func (s *Sink) request(ctx context.Context, method, path string, in, out any) error {
@@ -174,6 +176,8 @@ func (s *Sink) request(ctx context.Context, method, path string, in, out any) er
 	case resp.StatusCode >= 300:
 		reason, _, _ := strings.Cut(string(text), "\n\tat ") // drop the Java stack trace
 		return &statusError{resp.StatusCode, strings.Join(strings.Fields(reason), " ")}
+	case out != nil && len(text) == maxAnswer:
+		return errLargeAnswer
 	case out != nil:
 		return json.Unmarshal(text, out)
 	}

@@ -1,6 +1,12 @@
 package hbase
 
 import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
 	"testing"
 
 	"signalbox/engine"
@@ -46,6 +52,37 @@ func TestAPurgeFindsAlertsByTheirIndex(t *testing.T) {
 	}
 	if selectsAlert(alertRow("", 9, 6, &a), p) || selectsAlert(withoutIndex(6), p) {
 		t.Error("an alert from after the forget is deleted")
+	}
+}
+
+func TestAScanReadsRowsThatAreTooLargeForAFullPage(t *testing.T) {
+	var rows []gatewayRow
+	a := alert.Transition{Annotations: []alert.Label{{Name: "runbook", Value: strings.Repeat("x", 5000)}}}
+	for i := range 2 * scanPageRows {
+		rows = append(rows, alertRow(fmt.Sprintf("%03d", i), 1, 1, &a))
+	}
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		start, _ := strconv.Atoi(r.FormValue("startrow"))
+		limit, _ := strconv.Atoi(r.FormValue("limit"))
+		_ = json.NewEncoder(w).Encode(map[string]any{"Row": rows[start:min(len(rows), start+limit)]})
+	}))
+	defer gateway.Close()
+
+	s, err := Open(Options{URL: gateway.URL, Namespace: "signalbox"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+
+	seen := map[string]bool{}
+	err = s.scan(t.Context(), historyTable, "", func(page []gatewayRow) (string, error) {
+		for _, l := range page {
+			seen[string(l.Key)] = true
+		}
+		return "", nil
+	})
+	if err != nil || len(seen) != len(rows) {
+		t.Errorf("read %d of %d rows: %v", len(seen), len(rows), err)
 	}
 }
 

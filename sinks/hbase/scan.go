@@ -4,14 +4,19 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 )
 
-// scanPageRows is how many rows one request of a scan returns. They must fit in maxAnswer.
-const scanPageRows = 200
+// scanPageRows is how many rows one request of a scan returns. It is halved until they fit in maxAnswer, but not below
+// minScanPageRows, because the first row of a page has already been read.
+const (
+	scanPageRows    = 200
+	minScanPageRows = 2
+)
 
 // endOfScan sorts after every row key, because keys begin with text and 0xff does not occur in UTF-8.
 const endOfScan = "\xff"
@@ -20,10 +25,15 @@ const endOfScan = "\xff"
 // to, endOfScan to stop, or "" to continue. The last row of a page may also be the first of the next page. A missing
 // table is treated as empty.
 func (s *Sink) scan(ctx context.Context, table, start string, use func([]gatewayRow) (skipTo string, err error)) error {
+	limit := scanPageRows
 	for start != endOfScan {
 		var page struct{ Row []gatewayRow }
-		query := fmt.Sprintf("/*?limit=%d&startrow=%s", scanPageRows, url.QueryEscape(start))
+		query := fmt.Sprintf("/*?limit=%d&startrow=%s", limit, url.QueryEscape(start))
 		err := s.request(ctx, http.MethodGet, s.path(table)+query, nil, &page)
+		if errors.Is(err, errLargeAnswer) && limit > minScanPageRows {
+			limit = max(minScanPageRows, limit/2)
+			continue
+		}
 
 		// For a missing table, the gateway answers either 404 or 500.
 		if asStatusError(err) != nil && s.isMissing(ctx, table) {
@@ -34,11 +44,11 @@ func (s *Sink) scan(ctx context.Context, table, start string, use func([]gateway
 		}
 
 		skipTo, err := use(page.Row)
-		if err != nil || len(page.Row) < scanPageRows {
+		if err != nil || len(page.Row) < limit {
 			return err
 		}
 
-		last := string(page.Row[scanPageRows-1].Key)
+		last := string(page.Row[limit-1].Key)
 		if last <= start {
 			return fmt.Errorf("the scan does not advance beyond row %q", start)
 		}
