@@ -1,0 +1,2 @@
+endpoints:
+  - {name: erp, url: "SERVER/endpoint"}
