@@ -399,9 +399,9 @@ func (p *planner) countsLateReadings(t table) bool {
 		return p.Cause == job.Refresh || p.Cause == job.Repair
 	}
 
-	// An import does so if the table has missed readings, or if it depends on an OVER. Otherwise the imported readings
-	// would overtake a backlog.
-	return p.hasMissed(t) || p.anyUpstream(t, func(r *ddl.Relation) bool {
+	// An import does so if the table has missed readings, unless its rows are closed: they wait for a refresh. It also
+	// does if the table depends on an OVER. Otherwise the imported readings would overtake a backlog.
+	return (p.hasMissed(t) && !t.Closed) || p.anyUpstream(t, func(r *ddl.Relation) bool {
 		return plan.Any(r.Query.Root, func(n plan.Node) bool {
 			over, ok := n.(*plan.Analytic)
 			return ok && over.Top == 0 && over.When() != plan.OverWindow

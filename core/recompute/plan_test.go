@@ -7,6 +7,7 @@ import (
 
 	"signalbox/core/fsm/job"
 	"signalbox/engine"
+	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 )
 
@@ -125,6 +126,41 @@ func TestPlanSortsAllReadingsAfterAnImportOfLevel3(t *testing.T) {
 			Imports: job.Imports{{Stream: "m", Arrived: arrived, Times: engine.Never()}}})
 		if got := actions[0].Sorted == (engine.Period{}); got != want {
 			t.Errorf("import that arrived at %d: sorts all = %v", arrived, got)
+		}
+	}
+}
+
+// The import of one site's readings must not add another site's late reading to a bill that is closed.
+func TestOnlyARefreshCountsTheReadingsThatAClosedTableHasMissed(t *testing.T) {
+	e := engine.New(engine.DefaultOptions())
+	err := e.Execute(`CREATE STREAM m (time TIMESTAMP, site STRING, kwh BIGINT);
+		CREATE STREAMING TABLE bills OPTIONS (allowed_lateness '1 hour') AS
+SELECT window.start AS t, site, sum(kwh)` + marked + `GROUP BY window(time, '1 hour'), site`)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const now, then = epoch + 1000*hour, epoch + 240*hour
+	for i, time := range []int64{now, then} {
+		rows := column.NewBatch(e.Schema("m"), 0)
+		rows.AppendRow(column.I64(time), column.Str("north"), column.I64(1))
+		_, err := e.Apply(&engine.Input{Index: uint64(i + 1), Time: now + int64(i),
+			Batches:   []engine.StreamBatch{{Stream: "m", Rows: rows}},
+			Certified: []engine.Certified{{Stream: "m", LowWater: now, AgentsComplete: 1, AgentsExpected: 1}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	catalog, err := e.Plan(ddl.Change{})
+	if err != nil || catalog.Traits("bills").Missed.Rows != 1 {
+		t.Fatal("the table has missed no reading: ", err)
+	}
+
+	for cause, counts := range map[job.Cause]bool{job.Import: false, job.Refresh: true} {
+		r := Request{Cause: cause, Tables: []string{"bills"}, Range: engine.Period{From: then, To: then + hour}}
+		a := Plan(r, catalog, Coverage{Level: engine.Level, Now: now, Horizon: horizonFrom, Stored: noRows{}})[0]
+		if a.Kind != ReplaceRows || a.Sorted.Holds(then) != counts || (a.Repair != nil) != counts {
+			t.Errorf("%v: want new rows in which the late reading counts = %v: %+v", cause, counts, a)
 		}
 	}
 }
