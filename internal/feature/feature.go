@@ -418,4 +418,6 @@ const (
 	MergedFrames
 	// ColumnarResults stores all tables of results.db in columns, and keeps plain rows only as a copy on request.
 	ColumnarResults
+	// RetiredInBackfills keeps a retired device out of the tables that a backfill recomputes, as other jobs do.
+	RetiredInBackfills
 )

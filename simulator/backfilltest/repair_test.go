@@ -263,6 +263,34 @@ CREATE STREAMING TABLE latest OPTIONS (state_ttl '1 day') AS
 	s.holds("(SELECT count(*) FROM alerts) = 0")
 }
 
+func TestABackfillKeepsRetiredDevicesOut(t *testing.T) {
+	latest := func(name, filter string) string {
+		return "CREATE STREAMING TABLE " + name + " OPTIONS (state_ttl '1 day') AS " +
+			"SELECT bus, max(time) AS t, sum(passengers) AS p FROM STREAM bus " + filter + " GROUP BY bus;"
+	}
+	s := newFleet(t, latest("edited", ""))
+	s.send("depot0", trip("sold", "r", 0, 1))
+	s.send("depot0", trip("back", "r", 0, 1))
+	s.drive(10)
+	for _, bus := range []string{"sold", "back"} {
+		s.add(fsm.RetireDeviceItem("bus", map[string]string{"bus": bus}, ""))
+	}
+	s.drive(10).send("depot0", trip("back", "r", 19, 20))
+
+	s.edit(latest("edited", "WHERE passengers >= 0")+latest("added", ""), "")
+	s.drive(1)
+
+	for _, table := range []string{"edited", "added"} {
+		s.holds("(SELECT count(*) FROM " + table + " WHERE bus = 'sold') = 0")
+		s.holds("(SELECT count(*) FROM " + table + " WHERE bus IN ('b0', 'b1', 'b2', 'back')) = 4")
+	}
+	for _, row := range stored(t, s.nodes[0]) {
+		if strings.Contains(row, "sold") {
+			t.Errorf("the sinks have %s", row)
+		}
+	}
+}
+
 // A repair is interrupted after each of its steps. Then a command displaces it, or another node takes it over.
 func TestARepairGivesWayAndResumes(t *testing.T) {
 	sql := revisable("x", "10 seconds", perBus) + strings.Split(tripLoad, ";")[0]

@@ -6,6 +6,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/internal/errcode"
+	"signalbox/internal/feature"
 )
 
 const (
@@ -167,7 +168,7 @@ func (s *Set) CommitState(e Entry, c Job, p *engine.Plan, branch *engine.Engine,
 		}
 	}
 
-	if j.Request.Cause != Backfill {
+	if j.Request.Cause != Backfill || feature.At(e.Engine.Level()).Has(feature.RetiredInBackfills) {
 		e.Engine.KeepRetired(j.Names())
 	}
 }
