@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/tls"
 	"encoding/binary"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	paho "github.com/eclipse/paho.mqtt.golang"
+	"golang.org/x/net/proxy"
 )
 
 // boundedConn is a broker connection that truncates oversized messages before the client library sees them. The library
@@ -191,9 +193,9 @@ func (o lengthReader) ReadByte() (byte, error) {
 }
 
 // opener returns a function that connects as the library does, but returns a boundedConn. It returns nil if there is no
-// payload limit, or if a SOCKS proxy is configured, which only the library supports.
+// payload limit.
 func (s *Source) opener() paho.OpenConnectionFunc {
-	if s.MaxPayload <= 0 || os.Getenv("all_proxy") != "" || os.Getenv("ALL_PROXY") != "" {
+	if s.MaxPayload <= 0 {
 		return nil
 	}
 	return func(u *url.URL, o paho.ClientOptions) (net.Conn, error) {
@@ -214,8 +216,11 @@ func open(u *url.URL, o *paho.ClientOptions) (net.Conn, error) {
 	d := &net.Dialer{Timeout: o.ConnectTimeout, KeepAlive: 30 * time.Second}
 	switch u.Scheme {
 	case "mqtt", "tcp":
-		return d.Dial("tcp", u.Host)
+		return proxy.FromEnvironmentUsing(d).Dial("tcp", u.Host)
 	case "ssl", "tls", "mqtts", "mqtt+ssl", "tcps":
+		if os.Getenv("all_proxy") != "" { // For TLS, the library ignores ALL_PROXY in upper case.
+			return openTLSThroughProxy(d, u, o.TLSConfig)
+		}
 		return tls.DialWithDialer(d, "tcp", u.Host, o.TLSConfig)
 	case "ws", "wss":
 		plain := *u
@@ -225,4 +230,16 @@ func open(u *url.URL, o *paho.ClientOptions) (net.Conn, error) {
 		return d.Dial("unix", u.Host+u.Path)
 	}
 	return nil, fmt.Errorf("mqtt: %q is not tcp, ssl, ws, wss or unix", u.Scheme)
+}
+
+// openTLSThroughProxy connects through the SOCKS proxy of the environment. The first read or write does the handshake.
+func openTLSThroughProxy(d *net.Dialer, u *url.URL, base *tls.Config) (net.Conn, error) {
+	c, err := proxy.FromEnvironmentUsing(d).Dial("tcp", u.Host)
+	if err != nil {
+		return nil, err
+	}
+
+	config := cmp.Or(base.Clone(), &tls.Config{})
+	config.ServerName = cmp.Or(config.ServerName, u.Hostname())
+	return tls.Client(c, config), nil
 }
