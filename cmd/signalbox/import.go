@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -40,7 +41,7 @@ func importCommand() *cobra.Command {
 	var o importRun
 	f := c.Flags()
 	f.BoolVar(&o.dryRun, "dry-run", false, "read the files and show the warnings, but change nothing")
-	f.BoolVar(&o.yes, "yes", false, "continue after warnings; without a terminal, a conflict with history needs it")
+	f.BoolVar(&o.yes, "yes", false, "continue after warnings; without a terminal, conflicts and closed rows need it")
 	f.BoolVar(&o.again, "again", false, "repeat a finished import, for example after raising the retention")
 	f.BoolVar(&o.refuseConflicts, "refuse-conflicts", false, "change nothing if the files contradict history or have forgotten devices")
 	f.StringVar(&o.TimeZone, "time-zone", "", "zone of times that name none: Europe/Berlin, -08:00 (default UTC)")
@@ -140,6 +141,17 @@ func (o *importRun) run(ctx context.Context, a *applyRun, m *importer.Import) er
 	}
 	conflicts := m.Conflicts()
 	warnings := append(conflicts, m.Doubts()...)
+
+	// The plan is for all readings of the files, but those that history has already change no row.
+	closed := plan.Closed
+	if len(closed) > 0 {
+		if closed, err = m.ClosedTables(ctx); err != nil {
+			return err
+		}
+	}
+	if len(closed) > 0 {
+		warnings = append(warnings, "the import may change closed rows of "+strings.Join(closed, ", "))
+	}
 	for _, warning := range warnings {
 		text.Fprintf(a.out, "warning: %s\n", warning)
 	}
@@ -154,6 +166,10 @@ func (o *importRun) run(ctx context.Context, a *applyRun, m *importer.Import) er
 	if len(conflicts) > 0 && !a.interactive && !o.yes {
 		return errcode.Errorf(errcode.Invalid, "nothing was changed: the files conflict with history, and there is no "+
 			"terminal to confirm it. Resolve the warnings, or repeat the command with --yes")
+	}
+	if len(closed) > 0 && !a.interactive && !o.yes {
+		return errcode.Errorf(errcode.Invalid, "nothing was changed: the import may change closed rows, and there is no "+
+			"terminal to confirm it. If they should change, repeat the command with --yes")
 	}
 	hasWarnings := len(plan.Warnings)+len(warnings) > 0
 	if ask := hasWarnings && a.interactive && !o.yes; ask && !a.promptToApply() {

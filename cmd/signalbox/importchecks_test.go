@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/parquet-go/parquet-go"
 )
@@ -121,4 +122,38 @@ func TestImportLocalTimes(t *testing.T) {
 	u.write("a.csv", "time,device,kwh\n2024-03-31 03:30,a,1\n")
 	u.fails("import meter a.csv --time-zone Europe/Helsinki", "a.csv:2: 2024-03-31 03:30:00 does not exist")
 	u.fails("import meter a.csv --time-zone Helsinki", "Europe/Berlin")
+}
+
+func TestImportAsksBeforeItChangesClosedRows(t *testing.T) {
+	u := newNodeUser(t, strings.Replace(meterSQL, "OPTIONS (retention", "OPTIONS (allowed_lateness '2 days', retention", 1))
+	const header = "time,device,kwh\n"
+	const first = "2024-05-01 08:10,a,1\n"
+	u.write("in.csv", header+first)
+	u.runs("import meter in.csv", "1 reading added")
+	u.csv("SELECT sum(kwh) FROM hourly", "1")
+
+	// Another device, another hour and a repeated reading change no closed row.
+	u.write("in.csv", header+"2024-05-01 08:10,b,2\n")
+	u.runs("import meter in.csv", "1 reading added")
+	u.write("in.csv", header+first+"2024-05-01 09:00,a,4\n")
+	u.runs("import meter in.csv", "1 reading added")
+	u.runs("import meter in.csv --again", "0 readings added")
+
+	for _, file := range []string{header + "2024-05-01 08:20,a,8\n", "time,device,kwh,note\n2024-05-01 08:10,a,1,x\n"} {
+		u.write("in.csv", file)
+		u.runs("import meter in.csv --dry-run", "may change closed rows of hourly")
+		u.fails("import meter in.csv", "nothing was changed", "--yes")
+	}
+	u.csv("SELECT sum(kwh) FROM hourly", "7")
+
+	u.write("in.csv", header+"2024-05-01 08:20,a,8\n")
+	u.runs("import meter in.csv --yes --refuse-conflicts", "1 reading added")
+	u.csv("SELECT sum(kwh) FROM hourly", "15")
+
+	// The rows of the last two days are not closed.
+	hour := time.Now().UTC().Add(-3 * time.Hour).Format("2006-01-02 15")
+	for _, minute := range []string{":10", ":20"} {
+		u.write("in.csv", header+hour+minute+",a,16\n")
+		u.runs("import meter in.csv", "1 reading added")
+	}
 }

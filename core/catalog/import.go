@@ -50,6 +50,9 @@ type ImportRequest struct {
 	After    uint64 `json:"after,omitempty"`  // ImportAnswer.Frames of the previous step
 	Frame    string `json:"frame,omitempty"`  // base64 of a wire frame with the declared columns
 
+	// Devices lists the values that the readings have in key columns. It narrows ImportAnswer.Closed.
+	Devices map[string][]string `json:"devices,omitempty"`
+
 	ArchiveFile string `json:"archive_file,omitempty"` // a plan looks for it in the stream's archive folder
 	Archived    bool   `json:"archived,omitempty"`     // the frame comes from the archive, which then skips it
 }
@@ -64,6 +67,9 @@ type ImportAnswer struct {
 	Finished    bool      `json:"finished,omitempty"` // an import with this digest was finished before
 	Warnings    []string  `json:"warnings,omitempty"`
 	Estimate    *Estimate `json:"estimate,omitempty"`
+
+	// Closed names the tables whose closed rows may change. The client must have the user confirm that.
+	Closed []string `json:"closed,omitempty"`
 
 	Completes  bool                `json:"completes,omitempty"` // the cluster can do ImportComplete
 	Forgotten  []map[string]string `json:"forgotten,omitempty"` // the keys of forgotten devices
@@ -88,7 +94,9 @@ func (c *Catalog) Import(ctx context.Context, r ImportRequest) (out ImportAnswer
 	switch r.Do {
 	case ImportPlan:
 		out = c.planImport(stream, r)
-		c.estimateImport(ctx, stream.Name, r, &out)
+		if err := c.planImportJob(ctx, stream.Name, r, &out); err != nil {
+			return out, err
+		}
 		out.Forgotten = c.forgottenKeys(stream.Name)
 		out.Completes = feature.At(c.Level()).Has(feature.CompletedReadings)
 		out.HasArchive = c.Archive != nil
@@ -248,12 +256,12 @@ func importRequest(stream string, from, to int64) recompute.Request {
 	return recompute.Request{Cause: job.Import, Stream: stream, Range: period}
 }
 
-// estimateImport adds the estimate and the sinks' warnings to the answer of ImportPlan. It adds nothing if planning
-// fails, as it does while history has a hole. The import may begin anyway.
-func (c *Catalog) estimateImport(ctx context.Context, stream string, r ImportRequest, out *ImportAnswer) {
+// planImportJob adds the job's estimate, its warnings and the closed tables to the answer of ImportPlan. It adds nothing
+// if planning fails, as it does while history has a hole. The import may begin anyway.
+func (c *Catalog) planImportJob(ctx context.Context, stream string, r ImportRequest, out *ImportAnswer) error {
 	p, err := c.State.Plan(ddl.Change{})
 	if err != nil || r.From <= 0 || r.To < r.From {
-		return
+		return nil
 	}
 
 	request := importRequest(stream, r.From, r.To)
@@ -262,11 +270,19 @@ func (c *Catalog) estimateImport(ctx context.Context, stream string, r ImportReq
 	request.Rough = true
 	planned, err := c.runner().Plan(ctx, request, p)
 	if err != nil {
-		return
+		return nil
 	}
 
 	out.Estimate = estimateOf(planned)
 	for _, w := range c.runner().SinkWarnings(ctx, request, planned) {
 		out.Warnings = append(out.Warnings, w.Text)
 	}
+	for _, a := range planned.Actions {
+		if a.StaysClosed {
+			out.Warnings = append(out.Warnings, a.Name()+" will be skipped: "+a.Reason)
+		}
+	}
+
+	out.Closed, err = c.runner().ClosedTables(ctx, request, planned, r.Devices)
+	return err
 }

@@ -123,6 +123,8 @@ type Action struct {
 	Edited bool
 	// Moved is set if rows stay because an earlier expression computed their time.
 	Moved bool
+	// StaysClosed is set if an import skips the table to keep late readings out of its closed rows.
+	StaysClosed bool
 	// Imported is set if the action is for an imported range outside coverage.
 	Imported bool
 	// Unfinished is set if some later rows or state also stay as they are, because of a partition that is older than
@@ -181,6 +183,7 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 		if t.LacksBound && (r.Cause == job.Refresh || r.Cause == job.Repair) {
 			p.skipIfLossy(t, main)
 		}
+		p.skipIfReopening(t, main)
 		if r.Cause == job.Refresh && t.Moved.Until != 0 && p.Horizon != nil {
 			p.retime(t, main)
 		}
@@ -401,7 +404,7 @@ func (p *planner) countsLateReadings(t table) bool {
 
 	// An import does so if the table has missed readings, unless its rows are closed: they wait for a refresh. It also
 	// does if the table depends on an OVER. Otherwise the imported readings would overtake a backlog.
-	return (p.hasMissed(t) && !t.Closed) || p.anyUpstream(t, func(r *ddl.Relation) bool {
+	return (p.hasMissed(t, p.Range) && !t.Closed) || p.anyUpstream(t, func(r *ddl.Relation) bool {
 		return plan.Any(r.Query.Root, func(n plan.Node) bool {
 			over, ok := n.(*plan.Analytic)
 			return ok && over.Top == 0 && over.When() != plan.OverWindow
@@ -409,10 +412,9 @@ func (p *planner) countsLateReadings(t table) bool {
 	})
 }
 
-// hasMissed reports whether a table or one of its inputs has missed readings in the job's range, because they were
-// late.
-func (p *planner) hasMissed(t table) bool {
-	return p.anyUpstream(t, func(r *ddl.Relation) bool { return missed(p.catalog.Traits(r.Name), p.Range) })
+// hasMissed reports whether a table or one of its inputs has missed readings of a period, because they were late.
+func (p *planner) hasMissed(t table, period engine.Period) bool {
+	return p.anyUpstream(t, func(r *ddl.Relation) bool { return missed(p.catalog.Traits(r.Name), period) })
 }
 
 // anyUpstream reports whether test holds for t or for a streaming table that t reads, directly or indirectly.

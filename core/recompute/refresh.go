@@ -19,7 +19,7 @@ func (p *planner) refresh(t table) {
 	// Downstream of DEDUP BY, an OVER or another table, a reading can be late for a window that is still open. The
 	// state then lacks that reading.
 	inState := read.End() > t.StateFrom
-	lacksInState := t.Bounded && !t.Columnar && inState && p.hasMissed(t)
+	lacksInState := t.Bounded && !t.Columnar && inState && p.hasMissed(t, p.Range)
 	// After an edit, a new aggregate lacks earlier readings. The next revision of a row would undo the refresh.
 	editedInState := p.editedInState(t) && inState
 

@@ -92,6 +92,9 @@ func (p *planner) fromStored(t table) (a Action, possible bool) {
 	if skipped || needsHistory || (inState && !t.Graftable) {
 		return a, false
 	}
+	if p.wouldReopen(t, read) {
+		return a, false // the input's rows may include readings that came too late for this table
+	}
 	if beginsBefore(source.Backfill, p.catalog.Next.Find(t.Input).Schema, p.Stored.CompleteFrom(t.Input)) {
 		return a, false // the time of a row can be earlier than that of its readings
 	}

@@ -247,3 +247,56 @@ func TestABackoffDelaysNoOtherReadings(t *testing.T) {
 	repairsOf(21, 8, 6)
 	s.hasPassengers("x", 27)
 }
+
+func TestAnImportGivesClosedRowsNoLateReadings(t *testing.T) {
+	const closed = "OPTIONS (allowed_lateness '1 hour')"
+	const overLag = "CREATE STREAMING TABLE steps AS SELECT time, passengers, " +
+		"lag(passengers) OVER (PARTITION BY bus ORDER BY time) AS before FROM STREAM bus;"
+	for name, c := range map[string]struct {
+		sql       string
+		refreshed bool
+		late      int  // seconds between the reading and its arrival
+		skipped   bool // the import cannot be told apart from the late reading
+	}{
+		"over the stream":       {sql: perMinute("bills", closed, "bus"), late: 2 * 3600},
+		"after a refresh":       {sql: perMinute("bills", closed, "bus"), late: 2 * 3600, refreshed: true},
+		"over a revised table":  {sql: perMinute("x", "", "bus") + perMinute("bills", closed, "x"), late: 2 * 3600},
+		"over a repaired table": {sql: perMinute("x", "", "bus") + perMinute("bills", closed, "x"), late: 26 * 3600, skipped: true},
+		"over OVER":             {sql: overLag + perMinute("bills", closed, "steps"), late: 2 * 3600, skipped: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newEmptySite(t, engine.Level, 1, func(o *engine.Options) { o.DefaultLateness = secondsPerDay * 1e6 })
+			s.begin()
+			s.edit(c.sql, "")
+			s.advance(15)
+			s.reading("b0", 10, 10)
+			for _, now := range []int{c.late / 2, c.late} {
+				s.advance(now)
+				s.reading("b0", now-10, 0)
+				s.wait(120)
+			}
+			if c.refreshed {
+				s.refresh("bills", 0, 60)
+			}
+			s.reading("b1", 20, 300)
+			s.wait(120)
+			s.hasPassengers("bills", 10)
+
+			tables := s.load(trip("b2", "r0", 30, 31)).Tables
+			s.wait(120)
+			s.isSettled("bills")
+			reason := tables[len(tables)-1].Skipped
+			if c.skipped != strings.Contains(reason, "signalbox refresh bills") {
+				t.Errorf("skipped: %q", reason)
+			}
+			if c.skipped {
+				s.hasPassengers("bills", 10)
+			} else {
+				s.hasPassengers("bills", 11)
+			}
+
+			s.refresh("bills", 30, 31)
+			s.hasPassengers("bills", 311)
+		})
+	}
+}

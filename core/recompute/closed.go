@@ -1,0 +1,122 @@
+package recompute
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"signalbox/core/fsm/job"
+	"signalbox/engine"
+)
+
+// This file guards closed rows against imports. An import may add its own readings to them, once the user has confirmed
+// that. Only a refresh may add the readings that came too late for them.
+
+// wouldReopen reports whether t is closed, and an import that counted all readings of a period would give it some that
+// it has left out.
+func (p *planner) wouldReopen(t table, readings engine.Period) bool {
+	return p.Cause == job.Import && p.catalog.Traits(t.name).Closed && p.hasMissed(t, readings)
+}
+
+// skipIfReopening replaces the actions of a table, which begin at the index main, if their replay cannot leave out the
+// readings that came too late for its closed rows. That is so if it sorts them, as for an OVER or after a refresh.
+func (p *planner) skipIfReopening(t table, main int) {
+	reopens := func(a Action) bool {
+		sorted := a.Sorted
+		if !sorted.Empty() && (!a.Columnar || a.Kind.computesState()) {
+			sorted = engine.Period{} // see pass.add
+		}
+		return a.Kind != Skip && p.wouldReopen(t, a.Read.Within(sorted))
+	}
+	if !slices.ContainsFunc(p.actions[main:], reopens) {
+		return
+	}
+
+	format := func(t int64) string { return time.UnixMicro(t).UTC().Format(time.RFC3339) }
+	reason := fmt.Sprintf("its closed rows would also get readings that came too late for them. To add the imported "+
+		"readings and the late ones of their time, run signalbox refresh %s --from %s --to %s",
+		t.name, format(p.Range.From), format(p.Range.To+time.Second.Microseconds()-1))
+	p.actions = p.actions[:main]
+	p.skip(t, reason).StaysClosed = true
+}
+
+// ClosedTables names the tables in which a planned import may change stored rows that are closed. devices has the values
+// that the imported readings have in some columns of the stream, and may be nil.
+func (r *Runner) ClosedTables(ctx context.Context, request Request, p *Planned,
+	devices map[string][]string) (names []string, err error) {
+	replaces := func(a Action) bool { return a.Kind != AddRows }
+	for _, name := range request.Tables {
+		if !slices.ContainsFunc(p.actionsOf(name), replaces) {
+			continue
+		}
+		t := table{name, p.catalog.Traits(name)}
+		rows, possible := closedRows(p.catalog, request, t)
+		if !possible {
+			continue
+		}
+
+		var groups engine.Groups
+		for _, key := range t.Keys {
+			if values := devices[key.InStream]; len(values) > 0 {
+				groups = engine.Groups{Column: key.InTable, Values: slices.Sorted(slices.Values(values))}
+			}
+		}
+
+		found, err := r.hasRows(ctx, rows, groups)
+		if err != nil {
+			return nil, err
+		}
+		if found {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// closedRows returns the range of the closed rows that depend on the readings of a request, if there can be any.
+func closedRows(catalog *engine.Plan, r Request, t table) (rows engine.Backfill, possible bool) {
+	hasState := t.StateFrom != math.MaxInt64
+	if !t.Closed || !hasState || t.StateFrom <= r.Range.From {
+		return rows, false
+	}
+
+	rows = catalog.Refresh(t.name, r.Tables, horizonFrom(0), r.Range.From, r.Range.To).Backfill
+	if rows.Column == "" { // any row may be closed, if the table has periods at all
+		return rows, t.Class.Spacing != 0
+	}
+
+	firstOpen := catalog.Refresh(t.name, r.Tables, horizonFrom(0), t.StateFrom, 0).From
+	if t.Bounded {
+		rows.To = min(rows.To, firstOpen)
+	} else { // later rows build on the readings too
+		rows.To = firstOpen
+	}
+	return rows, rows.From < rows.To
+}
+
+// hasRows reports whether results.db has a row in a range and in some groups.
+func (r *Runner) hasRows(ctx context.Context, rows engine.Backfill, groups engine.Groups) (bool, error) {
+	table, ok := FindTable(r.State.Tables(), rows.Table)
+	if !ok {
+		return false, nil
+	}
+
+	err := cmp.Or(r.AllStored(ctx), r.scanStored(ctx, askFor(table, &rows, groups), func(old engine.Changes) error {
+		covered := rows.Covers(old.Rows)
+		selected := groups.Selects(old.Rows)
+		for i := range old.IDs {
+			if covered(i) && selected(i) {
+				return errEnough
+			}
+		}
+		return nil
+	}))
+	if errors.Is(err, errEnough) {
+		return true, nil
+	}
+	return false, err
+}
