@@ -16,6 +16,9 @@ import (
 // position (see values.go), and are never dropped. A column whose name is needed for another one is retired: it keeps
 // its values under the name NAME$old1.
 
+// retiredSuffix precedes the number in the name of a retired column.
+const retiredSuffix = "$old"
+
 // conversion records that an edit has changed the type of a column. The old column stays as NAME$old1, and a new one is
 // added. Rows from before the edit have their value in the old column and are converted when they are read, so an edit
 // takes the same time for a table of any size.
@@ -76,7 +79,7 @@ func (t *table) apply(e ddl.Edit) {
 func (t *table) retire(position int) {
 	c := t.columnAt(position)
 	for n := 1; ; n++ {
-		if name := fmt.Sprintf("%s$old%d", c.Name, n); t.position(name) < 0 {
+		if name := fmt.Sprint(c.Name, retiredSuffix, n); t.position(name) < 0 {
 			c.Name = name
 			return
 		}
@@ -84,32 +87,62 @@ func (t *table) retire(position int) {
 }
 
 // alter gives the plain table the columns of next, which has the same positions and perhaps more.
-func (t *table) alter(tx *sql.Tx, next *table) error {
+func (t *table) alter(tx *sql.Tx, next *table) (err error) {
 	if t.plain == plainAbsent {
 		return nil
 	}
 
-	// Columns are renamed in two rounds, away to temporary names and back, because names may swap.
-	var away, back, added []string
-	rename := "ALTER TABLE " + quote(t.plainName()) + " RENAME COLUMN "
+	var renamed []renaming
+	var added []string
 	for i, c := range next.columns {
 		if i >= len(t.columns) {
 			added = append(added, t.addColumn(c))
-		} else if c.Name != t.columns[i].Name {
-			temporary := fmt.Sprint("_renaming", i)
-			away = append(away, rename+quote(t.columns[i].Name)+" TO "+temporary)
-			back = append(back, rename+temporary+" TO "+quote(c.Name))
+		} else if name := t.columns[i].Name; c.Name != name {
+			renamed = append(renamed, renaming{from: quote(name), to: quote(c.Name),
+				temporary: quote(fmt.Sprint("_renaming", i)), followed: quote(t.successor(name, next))})
 		}
 	}
-
-	if away == nil && added == nil {
+	if renamed == nil && added == nil {
 		return nil
 	}
 
 	// Without writable_schema, any broken view of a user would prevent the renaming.
-	_, err := tx.Exec("PRAGMA writable_schema = on; " + strings.Join(slices.Concat(away, back, added), "; "))
-	_, reset := tx.Exec("PRAGMA writable_schema = off")
-	return errors.Join(err, reset)
+	if _, err := tx.Exec("PRAGMA writable_schema = on"); err != nil {
+		return err
+	}
+	defer func() {
+		_, reset := tx.Exec("PRAGMA writable_schema = off")
+		err = errors.Join(err, reset)
+	}()
+
+	var dependents map[dependent]string
+	if renamed != nil {
+		if dependents, err = renameColumns(tx, t.plainName(), renamed); err != nil {
+			return err
+		}
+	}
+	for _, statement := range added {
+		if _, err := tx.Exec(statement); err != nil {
+			return err
+		}
+	}
+	return redefineDependents(tx, dependents)
+}
+
+// successor returns the name of the column of next that continues the values of a column of t. If there is none, because
+// another column has taken the name, it returns that name.
+func (t *table) successor(name string, next *table) string {
+	at := t.position(name)
+	for _, c := range next.conversions[len(t.conversions):] {
+		if c.from == at {
+			at = c.to
+		}
+	}
+
+	if continued := next.columnAt(at).Name; !strings.Contains(continued, retiredSuffix) {
+		return continued
+	}
+	return name
 }
 
 // withSources also marks as used the columns from which used columns are converted. It goes from the newest conversion
