@@ -61,8 +61,9 @@ type plainReader struct {
 
 	revision int // the position of that column
 
-	limit int // the size of the next part
-	done  bool
+	limit   int  // the size of the next part
+	ordered bool // the query sorts its rows
+	done    bool
 }
 
 // readPlain starts a query. The caller must close the rows of the reader.
@@ -74,6 +75,7 @@ func (t *table) readPlain(ctx context.Context, tx *sql.Tx, q plainQuery, firstRo
 	}
 
 	r := &plainReader{rows: rows, schema: t.schema(), used: q.used, revision: t.position(row.Revision), limit: firstRows}
+	r.ordered = q.order != ""
 	r.cells = make([]any, len(r.schema.Fields))
 	for _, at := range positions {
 		r.into = append(r.into, &r.cells[at])

@@ -2,9 +2,12 @@ package sqlite
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
 	"signalbox/internal/feature"
 	"signalbox/sinks"
@@ -68,6 +71,58 @@ CREATE TRIGGER copy AFTER INSERT ON t BEGIN INSERT INTO seen VALUES (NEW.n); END
 					}
 				}
 			})
+		}
+	}
+}
+
+func TestRowsAreOrderedByARetypedSecondTime(t *testing.T) {
+	was := readings(field("other", column.String))
+	def := afterEdit(ddl.ColumnEdit{From: was.Schema.Fields[2], To: field("other", column.Timestamp)})
+	other := func(i uint64) int64 { return epoch + int64(i*7919%1000)*second }
+
+	for _, level := range []int{plainLevel, feature.NewestLevel} {
+		s := newStore(t, smallSizes)
+		s.level = level
+		written := uint64(0)
+		write := func(table sinks.Table) {
+			b := sinks.Batch{Table: table}
+			for range 300 {
+				value := column.Datum{I: other(written), S: text.Timestamp(other(written))}
+				addRow(&b, written, false, column.I64(epoch+int64(written)*second), column.Str("d"), value)
+				written++
+			}
+			s.write(b)
+		}
+		check := func(when string) {
+			for _, backwards := range []bool{false, true} {
+				p := askAll(def)
+				p.Time = "other"
+				p.Backwards = backwards
+				var times []string
+				for _, line := range s.read(p) {
+					times = append(times, strings.Fields(line)[2])
+				}
+				if backwards {
+					slices.Reverse(times)
+				}
+				if len(times) != int(written) || !slices.IsSorted(times) || slices.Contains(times, "NULL") {
+					t.Errorf("level %d, %s, backwards %v: %d rows, beginning with %v", level, when, backwards, len(times), times[:4])
+				}
+			}
+		}
+
+		write(was)
+		s.settle()
+		check("before the store knows the edit")
+		write(def)
+		check("after the edit")
+		s.settle()
+		check("after maintenance")
+
+		s.level = feature.NewestLevel
+		s.must(s.Prepare(t.Context(), []sinks.Table{def}))
+		for s.Maintain(t.Context()) {
+			check("during the migration")
 		}
 	}
 }

@@ -52,6 +52,9 @@ type scan struct {
 	// otherTime is the position of the timestamp that orders the answer, if that is not the time of the table, and
 	// otherwise 0. A join, for example, has the times of both its sides.
 	otherTime int
+	// convertsTime is set if that timestamp was retyped. Older rows then have it in another column, and neither its
+	// statistics nor SQLite can order them.
+	convertsTime bool
 
 	pending []source // in order, once eachStretch has begun
 	readers []*plainReader
@@ -94,9 +97,9 @@ func newScan(p engine.Past, chunks *chunkStore) (*scan, bool) {
 
 		if s.comparesAlike(f, at) {
 			s.addFilters(i, at)
-			if f.Name == p.Time && have == timestampText && at != s.schema.Time {
-				s.otherTime = at
-			}
+		}
+		if f.Name == p.Time && have == timestampText && at != s.schema.Time {
+			s.orderByOtherTime(f, at)
 		}
 		if !s.needs(f) {
 			at = -1
@@ -116,6 +119,16 @@ func newScan(p engine.Past, chunks *chunkStore) (*scan, bool) {
 	}
 	s.narrowSpan()
 	return s, true
+}
+
+// orderByOtherTime makes the timestamp f, which is stored at a position, order the answer.
+func (s *scan) orderByOtherTime(f column.Field, position int) {
+	if s.comparesAlike(f, position) {
+		s.otherTime = position
+	} else if s.edited.isConverted(position) && s.needs(f) {
+		s.otherTime = position
+		s.convertsTime = true
+	}
 }
 
 // needs reports whether the reader needs the values of a column of the answer.
@@ -245,17 +258,7 @@ func (s *scan) emit(stored *column.Batch) error {
 		return nil
 	}
 
-	// Apply the edits that the stored rows have not had: added columns are NULL, and retyped ones are converted.
-	rows := &column.Batch{Cols: make([]*column.Column, len(s.wanted)), Len: stored.Len}
-	for at, wanted := range s.wanted {
-		if wanted && at < len(stored.Cols) {
-			rows.Cols[at] = stored.Cols[at]
-		} else if wanted {
-			rows.Cols[at] = nulls(storedType(s.edited.columnAt(at).Type), rows.Len)
-		}
-	}
-	s.edited.convert(rows)
-
+	rows := s.withEdits(stored, s.wanted)
 	out := &column.Batch{Schema: &column.Schema{Name: s.request.Schema.Name, Time: -1}, Len: rows.Len}
 	for i, f := range s.request.Schema.Fields {
 		f.Type = s.answerType(f.Type)
@@ -282,6 +285,21 @@ func (s *scan) emit(stored *column.Batch) error {
 		return errEnough
 	}
 	return s.checkInterrupt()
+}
+
+// withEdits returns the used columns of stored rows after the edits that those have not had: added columns are NULL, and
+// retyped ones are converted.
+func (s *scan) withEdits(stored *column.Batch, used []bool) *column.Batch {
+	rows := &column.Batch{Cols: make([]*column.Column, len(used)), Len: stored.Len}
+	for at, isUsed := range used {
+		if isUsed && at < len(stored.Cols) {
+			rows.Cols[at] = stored.Cols[at]
+		} else if isUsed {
+			rows.Cols[at] = nulls(storedType(s.edited.columnAt(at).Type), rows.Len)
+		}
+	}
+	s.edited.convert(rows)
+	return rows
 }
 
 // answerType returns the type in which the reader gets a column. A type that SQLite stores as text becomes a string,

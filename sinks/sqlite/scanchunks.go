@@ -53,7 +53,7 @@ func (s *scan) collect(src *source) (*column.Batch, error) {
 		used = s.marks(append(s.table.placePositions(src.span), s.table.tiePositions()...)...)
 	}
 
-	if s.otherTime != 0 {
+	if s.otherTime != 0 && !s.convertsTime { // a converted time is among the wanted columns
 		used[s.otherTime] = true
 	}
 

@@ -41,6 +41,9 @@ func (s *scan) findReach(src *source) error {
 	if err != nil {
 		return err
 	}
+	if s.convertsTime {
+		return s.findConvertedReach(src, d)
+	}
 	stats, err := s.statistics(d, s.marks(s.otherTime))
 	if err != nil {
 		return err
@@ -52,6 +55,44 @@ func (s *scan) findReach(src *source) error {
 		src.reach = span{max(times[least], firstTimed), max(times[most], firstTimed)}
 	}
 	return nil
+}
+
+// findConvertedReach sets the reach of a partition or a delta by reading and converting the times of all its rows.
+func (s *scan) findConvertedReach(src *source, d *directory) error {
+	used := s.otherTimeColumns()
+	src.reach = nowhere
+	for _, k := range d.chunks {
+		rows, err := s.readChunk(d, k, used)
+		if err != nil {
+			return err
+		}
+		for _, place := range s.otherPlaces(rows) {
+			if place >= firstTimed {
+				src.reach = src.reach.hull(span{place, place})
+			}
+		}
+	}
+
+	if src.reach.isEmpty() {
+		src.reach = span{firstTimed, firstTimed}
+	}
+	return s.checkInterrupt()
+}
+
+// otherTimeColumns marks the position of scan.otherTime, and those from which it is converted.
+func (s *scan) otherTimeColumns() []bool {
+	used := make([]bool, len(s.wanted))
+	used[s.otherTime] = true
+	s.edited.withSources(used)
+	return used
+}
+
+// otherPlaces returns the places of stored rows in the order of scan.otherTime.
+func (s *scan) otherPlaces(rows *column.Batch) []int64 {
+	if s.convertsTime {
+		rows = s.withEdits(rows, s.otherTimeColumns())
+	}
+	return placesOf(rows.Cols[s.otherTime], nil, rows.Len)
 }
 
 // run holds the selected rows of a source, or of one part of it.
@@ -143,7 +184,7 @@ func (s *scan) loadNext() (r run, err error) {
 	}
 
 	if s.otherTime != 0 {
-		r.places = placesOf(r.rows.Cols[s.otherTime], nil, r.rows.Len)
+		r.places = s.otherPlaces(r.rows)
 	}
 	if src.plain == nil && !src.isUnplaced() && s.otherTime == 0 {
 		s.sorter.sort(r.order, r.places)
@@ -153,6 +194,10 @@ func (s *scan) loadNext() (r run, err error) {
 
 	if src.plain == nil || src.plain.done {
 		s.pending = s.pending[1:]
+		return r, nil
+	}
+
+	if !src.plain.ordered {
 		return r, nil
 	}
 

@@ -53,10 +53,17 @@ func (s *scan) openPlain(ctx context.Context) error {
 func (s *scan) openPlainByOtherTime(ctx context.Context) error {
 	t := s.table
 	q := s.plainQuery()
-	q.used[s.otherTime] = true
 	if moved := t.movedTo.id; len(moved) > 0 {
 		q.and("NOT ("+t.plainTimeless()+" AND "+row.ID+" <= ?)", moved)
 	}
+
+	// Until fillPlain has given all rows their converted time, they are all read and sorted in memory. A migration
+	// interrupts that work.
+	if s.convertsTime && (s.edited.filling || t.columnar) {
+		return s.addPlain(ctx, q, everywhere, unlimited)
+	}
+
+	q.used[s.otherTime] = true
 	q.order = s.orderBy(t.columnAt(s.otherTime).Name)
 	return s.addPlain(ctx, q, span{firstTime, lastTime}, firstPart)
 }
