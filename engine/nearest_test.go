@@ -23,6 +23,8 @@ func TestNearestInQueries(t *testing.T) {
 		of("JOIN", "ON b > 0 EXACT NEAREST BY DISTANCE abs(a - b)"):             "1,2;6,7",
 		of("JOIN", "EXACT NEAREST BY DISTANCE abs(a - b) WHERE b > 0"):          "6,7",
 		of("LEFT JOIN", "EXACT NEAREST BY DISTANCE abs(a - b) WHERE b = a + 1"): "6,7",
+		of("JOIN", "EXACT NEAREST BY SIMILARITY sqrt(b - a)"):                   "1,7;6,7",
+		of("LEFT JOIN", "EXACT NEAREST BY DISTANCE sqrt(a - b - 2)"):            "NULL,NULL;1,NULL;6,2",
 		many: "0,0;0,69999;1,0;1,69999",
 		"SELECT site FROM (SELECT 1) JOIN tariff EXACT NEAREST BY SIMILARITY price(site)":        "farm",
 		"SELECT exact.site, nearest FROM tariff exact JOIN (SELECT 1 nearest) approx ORDER BY 1": "farm,1;mill,1",

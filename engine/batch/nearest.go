@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"math"
 	"slices"
 
 	"signalbox/engine/column"
@@ -10,7 +11,11 @@ import (
 // Nearest returns the best of the pairs of one left row, in their order. A pair is a row of ranks. It reuses the memory
 // of pairs.
 func Nearest(by *plan.Nearest, ranks *column.Column, pairs []int32) []int32 {
-	pairs = slices.DeleteFunc(pairs, func(i int32) bool { return ranks.IsNull(int(i)) })
+	// NaN sorts above all numbers, so it would be the best similarity.
+	isFloat := ranks.Type.Kind.Storage() == column.StoreF64
+	pairs = slices.DeleteFunc(pairs, func(i int32) bool {
+		return ranks.IsNull(int(i)) || (isFloat && math.IsNaN(ranks.Datum(int(i)).F))
+	})
 	if len(pairs) <= by.Count {
 		return pairs
 	}

@@ -250,7 +250,7 @@ type Join struct {
 }
 
 // Nearest keeps the Count matches of a left row that have the smallest Rank, or the largest. Of equal ones, those win
-// that come first on the right side. A pair whose Rank is NULL does not match.
+// that come first on the right side. A pair whose Rank is NULL or NaN does not match.
 //
 // Whether a right row matches thus depends on the other right rows, so no filter above the join may move to that side.
 type Nearest struct {
