@@ -70,7 +70,7 @@ func (w *tableWriter) findRevisions(ctx context.Context, rows engine.Changes) ([
 	compare := func(old engine.Changes) error {
 		for k, id := range old.IDs {
 			if i, found := byID.find(id); found {
-				was, is = appendRow(was[:0], old.Rows, k), appendRow(is[:0], rows.Rows, i)
+				was, is = w.appendValues(was[:0], old.Rows, k), w.appendValues(is[:0], rows.Rows, i)
 				existed[i] = true
 				isRevision[i] = rows.IsDeleted(i) || !bytes.Equal(was, is)
 			}

@@ -13,6 +13,8 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
 	"signalbox/sinks"
 )
 
@@ -36,6 +38,8 @@ type tableWriter struct {
 	groups engine.Groups
 	// compares is set while the rows that results.db already has are left out.
 	compares bool
+	// clocks are the columns that only say when a row was computed. A replay gives them other values, which is no change.
+	clocks []int
 	// selectsRevisions is set if the writer selects the rows for the table's endpoint; see revisions.go.
 	selectsRevisions bool
 	// knownEvents has the rows that onlyChanged has last found with the same payload; see events.go.
@@ -77,6 +81,7 @@ func (t *task) newTableWriter(j *job.Job, x job.Table, catalog *engine.Plan) (*t
 	w := &tableWriter{Table: x, task: t, stored: table, compares: j.ChangedOnly, oldest: t.ExpiredBefore(x.Table),
 		groups: engine.Groups{Column: x.GroupColumn, Values: j.Groups.Values}}
 
+	w.clocks = clockColumns(catalog.Next.Find(x.Table).Query)
 	w.selectsRevisions = t.selectsRevisions(catalog, &x)
 
 	// An overlay deletes no rows, and neither does an action that only adds rows.
@@ -349,7 +354,7 @@ func (w *tableWriter) onlyChanged(ctx context.Context, rows engine.Changes, byID
 	err := w.task.scanStored(ctx, ask, func(old engine.Changes) error {
 		for k, id := range old.IDs {
 			if i, found := byID.find(id); found {
-				was, is = appendRow(was[:0], old.Rows, k), appendRow(is[:0], rows.Rows, i)
+				was, is = w.appendValues(was[:0], old.Rows, k), w.appendValues(is[:0], rows.Rows, i)
 				same[i] = !rows.IsDeleted(i) && bytes.Equal(was, is)
 				if !same[i] && !rows.IsDeleted(i) && w.hasSamePayload(old.Rows, k, rows.Rows, i) {
 					w.knownEvents[id] = true
@@ -362,11 +367,26 @@ func (w *tableWriter) onlyChanged(ctx context.Context, rows engine.Changes, byID
 	return rows.Filter(func(i int) bool { return !same[i] || (rows.IsDeleted(i) && w.isExpired(rows, i)) }), err
 }
 
-func appendRow(dst []byte, rows *column.Batch, row int) []byte {
-	for _, c := range rows.Cols {
-		dst = codec.AppendCell(dst, c, row)
+// appendValues encodes the columns of a row that decide whether it has changed.
+func (w *tableWriter) appendValues(dst []byte, rows *column.Batch, row int) []byte {
+	for i, c := range rows.Cols {
+		if !slices.Contains(w.clocks, i) {
+			dst = codec.AppendCell(dst, c, row)
+		}
 	}
 	return dst
+}
+
+// clockColumns returns the ordinals of the columns of a query that are just now().
+func clockColumns(q *plan.Query) (ordinals []int) {
+	if p, ok := q.Root.(*plan.Project); ok {
+		for i, e := range p.Exprs {
+			if expr.IsNow(e) {
+				ordinals = append(ordinals, i)
+			}
+		}
+	}
+	return ordinals
 }
 
 // isExpired reports whether a row is beyond the retention of results.db.
