@@ -214,3 +214,13 @@ func TestExportOfAnEditableTableStaysText(t *testing.T) {
 		t.Errorf("the rows came back as %s%s", got, failure)
 	}
 }
+
+func TestExportOfAView(t *testing.T) {
+	u := newNodeUser(t, meterSQL+"CREATE VIEW large AS SELECT time, kwh FROM STREAM meter WHERE kwh > 1")
+	u.write("in.csv", "time,device,kwh\n2024-05-01,a,1\n2024-05-02,a,22\n2024-05-03,a,33\n")
+	u.runs("import meter in.csv")
+
+	u.runs("export large --format csv --output -", "time,kwh 2024-05-02", ",22", ",33")
+	u.runs("export large --format csv --output - --from 2024-05-03", "time,kwh 2024-05-03")
+	u.fails("export larg", "there is no stream or table")
+}

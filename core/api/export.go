@@ -108,11 +108,28 @@ var pastAlerts = []engine.TableInfo{
 	{Name: "alerts_episodes", Time: "started"}, {Name: "alerts$episodes", Time: "started"},
 }
 
+// describeView returns the name and the time column of a view, or nothing if the caller can read no view of that name.
+func (x *reader) describeView(name string) []engine.TableInfo {
+	if !x.isView(name) {
+		return nil
+	}
+	schema, err := x.describe("SELECT * FROM " + sql.QuoteName(name))
+	if err != nil {
+		return nil
+	}
+
+	view := engine.TableInfo{Name: name}
+	if schema.Time >= 0 {
+		view.Time = schema.Fields[schema.Time].Name
+	}
+	return []engine.TableInfo{view}
+}
+
 // exportQuery returns the SELECT for the rows of a table between two times. The name may have a suffix such as
 // $history.
 func (x *reader) exportQuery(table string, from, to time.Time) (string, error) {
 	name, _, _ := strings.Cut(table, "$")
-	for _, t := range slices.Concat(x.listTables(), pastAlerts) {
+	for _, t := range slices.Concat(x.listTables(), pastAlerts, x.describeView(table)) {
 		if !strings.EqualFold(t.Name, name) && !strings.EqualFold(t.Name, table) {
 			continue
 		}

@@ -52,6 +52,8 @@ type reader struct {
 	listAlerts    func() AlertsResponse
 	listValues    func(scope string) ([]string, bool)
 	describe      dashboard.Compiler
+	// isView also knows the views that a scope hides. describe refuses those.
+	isView func(name string) bool
 	// keyedTable returns nil unless the table is editable or polled. It always returns nil for a caller with a scope.
 	keyedTable func(name string) *keyed.State
 }
@@ -135,6 +137,10 @@ func (s *Server) newReader(restriction engine.Restriction, access *engine.Access
 			return slices.DeleteFunc(lists.Map(s.Documents(kind), restriction.Document), func(d ddl.Document) bool {
 				return access.Granted() && (d.Kind != ddl.KindPage || !access.SeesPage(d.Name))
 			})
+		},
+		isView: func(name string) bool {
+			isNamed := func(d ddl.Document) bool { return strings.EqualFold(d.Name, name) }
+			return s.Documents != nil && slices.ContainsFunc(s.Documents(ddl.KindView), isNamed)
 		},
 		keyedTable: func(name string) *keyed.State {
 			if access.Granted() {
