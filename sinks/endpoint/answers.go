@@ -46,6 +46,11 @@ type answer struct {
 	isTooSlow  bool          // the request has timed out, here or at the server
 }
 
+// statusError is a refusal by a status that skip_statuses could list, as opposed to one by the body of a success.
+type statusError string
+
+func (e statusError) Error() string { return string(e) }
+
 // errWebPage is wrapped by the error of an answer that is a web page, or leads to one.
 var errWebPage = errors.New("that is a web page, such as one to sign in")
 
@@ -86,7 +91,7 @@ func (s *sender) classifyStatus(status int, text string) answer {
 	case slices.Contains(s.opt.SkipStatuses, status):
 		return answer{verdict: skipped, err: errors.New(text)}
 	case slices.Contains(aboutRows, status):
-		return answer{verdict: refused, err: errors.New(text)}
+		return answer{verdict: refused, err: statusError(text)}
 	case status == http.StatusInternalServerError: // the rows may be the cause
 		return answer{verdict: failing, err: fmt.Errorf("%s; the request is repeated. If its rows are the cause, add 500 "+
 			"to the skip_statuses of the endpoint %s in core.yaml", text, s.opt.Name)}

@@ -141,8 +141,11 @@ func (d *delivery) waiting(records []record) (list sinks.Waiting) {
 
 		w := sinks.WaitingLane{Lane: r.lane.Lane, From: r.index, Err: t.err, SetAside: !t.isStopped}
 		if w.SetAside {
-			w.Err = fmt.Errorf("%w; the setup may be wrong, so the rows wait until another one is accepted. To refuse "+
-				"them at once, add the status to the skip_statuses of the endpoint %s in core.yaml", t.doubts[r.change].err, d.opt.Name)
+			w.Err = fmt.Errorf("%w; the setup may be wrong, so the rows wait until another one is accepted", t.doubts[r.change].err)
+			if _, byStatus := errors.AsType[statusError](w.Err); byStatus {
+				w.Err = fmt.Errorf("%w. To refuse them at once, add the status to the skip_statuses of the endpoint %s in core.yaml",
+					w.Err, d.opt.Name)
+			}
 		}
 		list = append(list, w)
 		delete(d.turns, r.lane)

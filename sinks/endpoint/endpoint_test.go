@@ -609,3 +609,16 @@ func BenchmarkWrite(b *testing.B) {
 		})
 	}
 }
+
+func TestSkipStatusesAreAdvisedOnlyForAStatus(t *testing.T) {
+	for status, isAdvised := range map[int]bool{http.StatusBadRequest: true, http.StatusOK: false} {
+		r := newReceiver(t)
+		r.answers(func(*call, http.Header) (int, string) { return status, "no such van" })
+		s := open(t, Options{URL: r.URL, SuccessBody: "stored"})
+
+		text := fmt.Sprint(write(t, s, events(ddl.JSONLines, 1, "a:1")))
+		if !strings.Contains(text, "the setup may be wrong") || strings.Contains(text, "skip_statuses") != isAdvised {
+			t.Errorf("%d: %s", status, text)
+		}
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"regexp"
 	"slices"
@@ -80,7 +79,7 @@ func (s *sender) readItems(r *request, res *response) (answers []answer) {
 		a := s.classifyStatus(status, text)
 		isAboutDocument := status == http.StatusNotFound || status == http.StatusConflict
 		if isAboutDocument && a.verdict != skipped {
-			a = answer{verdict: refused, err: errors.New(text)}
+			a = answer{verdict: refused, err: statusError(text)}
 		}
 		answers = append(answers, a)
 	}
