@@ -322,7 +322,10 @@ func FromWeb(address string) string {
 	case host == "hooks.slack.com" && len(parts) == 4:
 		return "slack://hook:" + strings.Join(parts[1:], "-") + "@webhook"
 	case (host == "discord.com" || host == "discordapp.com") && len(parts) == 4:
-		return "discord://" + parts[3] + "@" + parts[2]
+		address = "discord://" + parts[3] + "@" + parts[2]
+		if thread := u.Query().Get("thread_id"); thread != "" {
+			address += "?thread_id=" + url.QueryEscape(thread)
+		}
 	case OfTeams(host):
 		return "teams+" + address
 	}

@@ -388,6 +388,7 @@ func TestFromWeb(t *testing.T) {
 	for web, want := range map[string]string{
 		"https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX":      "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX",
 		"https://discord.com/api/webhooks/123/abcdef":                                        "https://discord.com/api/webhooks/123/abcdef",
+		"https://discord.com/api/webhooks/123/abcdef?thread_id=7":                            "https://discord.com/api/webhooks/123/abcdef?thread_id=7",
 		"https://ntfy.sh/freezers":                                                           "https://ntfy.sh/freezers",
 		"https://x.environment.api.powerplatform.com/powerautomate/automations/invoke?sig=x": "https://x.environment.api.powerplatform.com/powerautomate/automations/invoke?sig=x",
 		"slack://hook:T00000000%2FB00000000%2FXXXXXXXXXXXXXXXXXXXXXXXX@webhook":              "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX",
