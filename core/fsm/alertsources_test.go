@@ -301,7 +301,7 @@ func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
 	}
 	w.pass(25)
 
-	w.expectActive("after the rise", "b0 firing", "b2 firing")
+	w.expectActive("after the rise", "b2 firing", "firing")
 	for _, a := range w.engine.ActiveAlerts() {
 		if a.Episode != shared.Episode || a.Acked == nil || a.Silenced == nil {
 			t.Errorf("%+v does not continue %+v", a, shared)
@@ -312,8 +312,31 @@ func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
 	}
 
 	w.read(w.links[0], 10)
-	if last := w.transitions[len(w.transitions)-1]; last.ID != shared.ID || last.To != alert.Resolved || last.Seq <= shared.Seq {
-		t.Errorf("the alert that receivers know does not resolve: %+v", last)
+	end, other := w.transitions[len(w.transitions)-2], w.transitions[len(w.transitions)-1]
+	if end.ID != shared.ID || end.To != alert.Resolved || end.Seq <= shared.Seq || len(end.Labels) > 0 {
+		t.Errorf("the alert that receivers know does not resolve: %+v", end)
+	}
+	if other.To != alert.Firing || !other.Notifies() || fmt.Sprint(other.Labels) != "[{bus b2}]" {
+		t.Errorf("receivers do not hear of the bus that is still full: %+v", other)
+	}
+
+	w.read(w.links[0], 70)
+	w.expectActive("in the next episode", "b0 firing", "b2 firing")
+}
+
+func TestASharedAlertKeepsLabelsThatShowItsDevice(t *testing.T) {
+	w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", `from: door, expr: n >= 60, labels: {vehicle: "{{ $labels.bus }}"}`)
+	w.read(w.links[0], 70)
+	w.entry(fsm.RaiseItem(engine.Level))
+	w.pass(25)
+	w.expectActive("before its next reading", "b0 firing")
+
+	w.read(w.links[0], 70)
+	w.expectActive("after it", "b0 firing")
+
+	w.read(w.links[0], 10)
+	if labels := fmt.Sprint(w.transitions[len(w.transitions)-1].Labels); labels != "[{vehicle b0}]" {
+		t.Errorf("it resolves with %s", labels)
 	}
 }
 
@@ -324,10 +347,10 @@ func TestASharedAlertEndsIfNoDeviceClaimsIt(t *testing.T) {
 		want     []string
 	}{
 		"its device recovers and falls silent": {"", []sample{{bus: "b0", n: 10}}, nil},
-		"another device reports more often":    {"", []sample{{bus: "b1", n: 10}, {bus: "b1", n: 10}, {bus: "b0", n: 70}}, []string{"b0 firing"}},
-		"resolve is not met":                   {", resolve: n < 50", []sample{{bus: "b0", n: 55}, {bus: "b0", n: 55}}, []string{" firing"}},
-		"a pending alert gets no reading":      {", for: 30s", nil, []string{" firing"}},
-		"a pending alert is confirmed":         {", for: 30s", []sample{{bus: "b0", n: 70}}, []string{"b0 firing"}},
+		"another device reports more often":    {"", []sample{{bus: "b1", n: 10}, {bus: "b1", n: 10}, {bus: "b0", n: 70}}, []string{"firing"}},
+		"resolve is not met":                   {", resolve: n < 50", []sample{{bus: "b0", n: 55}, {bus: "b0", n: 55}}, []string{"firing"}},
+		"a pending alert gets no reading":      {", for: 30s", nil, []string{"firing"}},
+		"a pending alert is confirmed":         {", for: 30s", []sample{{bus: "b0", n: 70}}, []string{"firing"}},
 		"a pending alert is cancelled":         {", for: 30s", []sample{{bus: "b0", n: 10}}, nil},
 	} {
 		w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", "from: door, expr: n >= 60"+c.keys)

@@ -1,8 +1,10 @@
 package notify_test
 
 import (
+	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -65,4 +67,52 @@ func TestOnlyAnAnnouncedAlertIsResolved(t *testing.T) {
 			})
 		}
 	}
+}
+
+// At an upgrade, a second device joins an alert that the devices of a rule had shared.
+func TestADeviceThatJoinsASharedAlertIsNoNews(t *testing.T) {
+	for _, keys := range []string{
+		"url: 'alertmanager+http://127.0.0.1'",
+		"url: 'http://127.0.0.1/hook', wait: 0s",
+		"url: 'http://127.0.0.1/hook', repeat: 5m",
+		"url: 'http://127.0.0.1/hook', after: 5m",
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			var requests atomic.Int32
+			w := newWorld(t, "[{name: boss, "+keys+"}]")
+			w.network = countingTransport{&requests}
+
+			w.leads(func() {
+				time.Sleep(time.Minute)
+				w.why = alert.InheritedReason
+				w.turns(alert.Firing, "f2")
+				w.set(func() {
+					w.active = []alert.Active{{ID: "f2", Group: "cold", Rule: "TooWarm", State: alert.Firing, Seq: 1,
+						Episode: w.began["f2"], Since: w.began["f2"], Reason: w.why}}
+				})
+				time.Sleep(20 * time.Minute)
+				if n := requests.Load(); n > 0 {
+					t.Errorf("%s: %d requests", keys, n)
+				}
+
+				w.why = "the shared alert is over"
+				w.set(func() {
+					w.active = slices.Clone(w.active)
+					w.active[0].Reason = w.why
+				})
+				w.turns(alert.Firing, "f2")
+				time.Sleep(6 * time.Minute)
+				if requests.Load() == 0 {
+					t.Errorf("%s: no request after the shared alert", keys)
+				}
+			})
+		})
+	}
+}
+
+type countingTransport struct{ requests *atomic.Int32 }
+
+func (c countingTransport) RoundTrip(*http.Request) (*http.Response, error) {
+	c.requests.Add(1)
+	return &http.Response{StatusCode: http.StatusOK, Status: "200 OK", Body: http.NoBody}, nil
 }

@@ -120,7 +120,7 @@ func (w *worker) queueDueEscalations(now time.Time) {
 		return
 	}
 
-	active, _, _ := w.n.opts.State.Alerts(0)
+	active, _, _ := w.n.alerts(0)
 	for _, a := range active {
 		h, isHeld := w.held[a.ID]
 		switch {
@@ -145,7 +145,7 @@ func (w *worker) withdrawAcked() {
 	if w.r.after == 0 || w.failingSince.IsZero() || len(w.changes) == 0 {
 		return
 	}
-	active, _, _ := w.n.opts.State.Alerts(0)
+	active, _, _ := w.n.alerts(0)
 	for _, a := range active {
 		if n := w.changes[a.ID]; n != nil && n.reminds() && a.Acked != nil && !w.r.alertmanager() {
 			delete(w.changes, a.ID)

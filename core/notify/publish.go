@@ -163,7 +163,7 @@ func (w *worker) restate(now time.Time) {
 		return
 	}
 
-	active, over, _ := w.n.opts.State.Alerts(maxRestatedEnd)
+	active, over, _ := w.n.alerts(maxRestatedEnd)
 	if unread, _, err := w.n.opts.State.Outbox().Alerts(w.read, 1); err != nil || len(unread) > 0 {
 		return
 	}

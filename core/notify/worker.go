@@ -281,6 +281,7 @@ func (w *worker) take(list []alert.Transition, now time.Time) {
 		switch {
 		case t.Erases():
 			w.erase(t.ID)
+		case t.Reason == alert.InheritedReason: // see Notifier.alerts
 		case w.r.after > 0:
 			if w.escalates(&t, now) {
 				w.takeLive(t)
@@ -375,10 +376,18 @@ func (w *worker) wants(n *change) bool {
 	return !unwanted && (known || w.r.match.Match(n.Group, n.Rule, n.Labels))
 }
 
+// alerts is State.Alerts without the devices that have joined a shared alert at an upgrade. Receivers know of that alert,
+// and would take each device for a new one.
+func (n *Notifier) alerts(ended int) (active, over []alert.Active, index uint64) {
+	active, over, index = n.opts.State.Alerts(ended)
+	joined := func(a alert.Active) bool { return a.Reason == alert.InheritedReason }
+	return slices.DeleteFunc(slices.Clone(active), joined), over, index
+}
+
 // begin starts a receiver that has no cursor yet at the current log index, and queues or holds the alerts that already
 // fire.
 func (w *worker) begin(now time.Time) {
-	active, _, index := w.n.opts.State.Alerts(0)
+	active, _, index := w.n.alerts(0)
 	w.read = index
 	w.lastEvent = index
 	w.cleared = index
@@ -404,7 +413,7 @@ func (w *worker) inferSent(now time.Time) {
 		w.varying[[2]string{r.Group, r.Name}] = service.Incidents(w.r.kind) && slices.ContainsFunc(r.Labels, templated)
 	}
 
-	active, _, _ := w.n.opts.State.Alerts(0)
+	active, _, _ := w.n.alerts(0)
 	for _, a := range active {
 		escalating := w.r.after > 0 && a.State.On()
 		if escalating && a.Acked != nil && a.Acked.At-a.Since < w.r.after.Microseconds() {
@@ -529,7 +538,7 @@ func (w *worker) remind(now time.Time) {
 
 	from, to := w.reminded.UnixMicro(), now.UnixMicro()
 	w.reminded = now
-	active, over, _ := w.n.opts.State.Alerts(ended)
+	active, over, _ := w.n.alerts(ended)
 	for _, a := range active {
 		if _, isHeld := w.held[a.ID]; isHeld || (w.r.after > 0 && !w.toldFiring[a.ID]) {
 			continue
@@ -564,7 +573,7 @@ func (w *worker) setLastReadings(list []*change) {
 	}
 
 	last := map[string]int64{}
-	active, _, _ := w.n.opts.State.Alerts(0)
+	active, _, _ := w.n.alerts(0)
 	for _, a := range active {
 		last[a.ID] = a.Last
 	}

@@ -22,8 +22,8 @@ func (a instance) report(at int64, why string) {
 		return
 	}
 
-	if r.def.heir.id != "" && a.Over() && r.def.heir.packed == r.packed[a.k] {
-		r.setHeir(heir{}) // A new episode begins.
+	if a.Over() && r.def.heir.is(r.packed[a.k]) {
+		r.setHeir(heir{joined: r.def.heir.joined}) // A new episode begins.
 	}
 
 	change := a.Emit(at, &r.timing)

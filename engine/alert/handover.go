@@ -11,6 +11,9 @@ import (
 // an alert for each device, and an active shared alert is handed over. It waits under a key without values until a device
 // meets the condition, which continues it under the same ID. Further devices whose first reading meets the condition
 // join its episode without a notification.
+//
+// Receivers go on seeing one alert. It keeps its labels too, because Alertmanager and MQTT topics identify it by them.
+// They hear of a device that has joined only if it still fires when that alert is over.
 
 // claimTime is how long (µs) a firing shared alert outlasts a reading that clears it. That reading may be from another
 // device than the one that the alert is about.
@@ -19,13 +22,28 @@ const claimTime = minute
 // InheritedReason is the reason of a transition with which a device joins the episode of a shared alert.
 const InheritedReason = "it continues the alert that the devices of its rule had shared"
 
-// heir is the key that has the ID of the shared alert, until its episode is over.
+// outlastsShared is the reason with which such a device is reported after all.
+const outlastsShared = "it goes on after the alert that the devices of its rule had shared"
+
+// heir is the key that has the ID and the labels of the shared alert, until its episode is over.
 type heir struct {
 	packed string
 	id     string // "" if there is no heir
+
+	// shown has the values of the by columns that the templates of the shared alert had. They apply until a device
+	// continues it.
+	shown []Label
+	// joined is set while there may be devices that have joined the episode, and of which receivers have not heard.
+	joined bool
 }
 
-func (h *heir) fields(f *codec.Fields) { f.Pass(&h.packed, &h.id) }
+func (h *heir) fields(f *codec.Fields) {
+	f.Pass(&h.packed, &h.id, &h.joined)
+	labelFields(f, &h.shown)
+}
+
+// is reports whether a packed key is that of the heir.
+func (h *heir) is(packed string) bool { return h.id != "" && packed == h.packed }
 
 // setHeir changes a copy of the rule's definition, because read views share the original.
 func (r *ruleState) setHeir(h heir) {
@@ -34,12 +52,18 @@ func (r *ruleState) setHeir(h heir) {
 	r.def = &c
 }
 
+func (r *ruleState) setJoined(joined bool) {
+	h := r.def.heir
+	h.joined = joined
+	r.setHeir(h)
+}
+
 // unassigned returns the packed key under which the shared alert waits.
 func (r *ruleState) unassigned() string { return strings.Repeat("\x00", len(r.def.by)) }
 
 // isUnclaimed reports whether key k is that of a shared alert which no device has continued. It stands for no device.
 func (r *ruleState) isUnclaimed(k int32) bool {
-	return r.def.heir.id != "" && r.packed[k] == r.def.heir.packed && r.packed[k] == r.unassigned()
+	return r.def.heir.is(r.packed[k]) && r.packed[k] == r.unassigned()
 }
 
 // takeShared takes over the active alert of a rule that has only gained its default by, and reports whether it did.
@@ -49,10 +73,17 @@ func (r *ruleState) takeShared(old *ruleState) bool {
 		return false
 	}
 
+	h := heir{packed: r.unassigned(), id: old.def.id(old.packed[0])}
+	for i, value := range old.peekTexts(0).extra {
+		if name := old.def.extra[i]; slices.Contains(r.def.by, name) {
+			h.shown = append(h.shown, Label{name, value})
+		}
+	}
+
 	r.set = old.set
 	r.position = old.position
 	r.adopt(old)
-	r.setHeir(heir{r.unassigned(), old.def.id(old.packed[0])})
+	r.setHeir(h)
 	r.packed = []string{r.unassigned()}
 	r.index = map[string]int32{r.unassigned(): 0}
 	r.update(0, func(a instance) { a.storeReading(nil, true) })
@@ -72,7 +103,7 @@ func (r *ruleState) handOver(k int32, cond, resolve tri, now int64) {
 	case cond == yes && r.keys[k].seq == 0 && waits:
 		r.update(k, func(a instance) { a.copyAlert(from) })
 		r.keys[k].seq = r.keys[from].seq
-		r.setHeir(heir{r.packed[k], r.def.heir.id})
+		r.setHeir(heir{packed: r.packed[k], id: r.def.heir.id})
 		r.update(from, func(a instance) {
 			*a.key = key{machine: newMachine(), queued: a.queued, text: a.text}
 			*a.texts() = texts{}
@@ -84,9 +115,28 @@ func (r *ruleState) handOver(k int32, cond, resolve tri, now int64) {
 			a.announce(now, InheritedReason)
 		})
 		r.copySilences(r.def.heir.id, r.def.id(r.packed[k]))
+		r.setJoined(true)
 	case cond != yes && waits:
 		r.update(from, func(a instance) { a.clearShared(cond, resolve, now) })
 	}
+}
+
+// reportJoined reports the devices that have joined the shared alert and still fire, once that alert is over.
+func (r *ruleState) reportJoined() {
+	h := &r.def.heir
+	if !h.joined {
+		return
+	}
+	if k, exists := r.index[h.packed]; exists && h.id != "" && r.keys[k].Active() {
+		return
+	}
+
+	r.setJoined(false)
+	r.updateAll(func(k *key) bool { return !k.Over() }, func(a instance) {
+		if a.peekTexts().why == InheritedReason {
+			a.report(a.Last(), outlastsShared)
+		}
+	})
 }
 
 // clearShared applies a reading that does not meet the condition to a shared alert that no device has claimed.

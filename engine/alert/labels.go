@@ -11,7 +11,7 @@ import (
 
 // id returns the ID of an alert: the hex of hash(group, rule, by values sorted by label).
 func (c *compiled) id(packed string) string {
-	if c.heir.id != "" && packed == c.heir.packed {
+	if c.heir.is(packed) {
 		return c.heir.id
 	}
 	var b []byte
@@ -62,6 +62,12 @@ func (c *compiled) expand(packed string, tx *texts, limits alerttemplate.Limits,
 	for i, name := range c.extra {
 		if i < len(tx.extra) {
 			seen[name] = tx.extra[i]
+		}
+	}
+	if c.heir.is(packed) {
+		labels = nil
+		for _, l := range c.heir.shown {
+			seen[l.Name] = l.Value
 		}
 	}
 	d := newData(seen, tx.value, c.url)

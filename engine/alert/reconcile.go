@@ -316,6 +316,9 @@ func (a instance) withdraw(e *episode) {
 func (a instance) publishFound(e *episode) {
 	end := a.historical(e)
 	end.Incident.Late = a.rule.notifiesLate(e)
+	if r := a.rule; r.def.heir.is(r.packed[a.k]) { // This is not the shared episode, so it names its device.
+		end.Labels = overlay(r.def.byLabels(r.packed[a.k]), end.Labels)
+	}
 
 	begin := end
 	begin.From = Inactive

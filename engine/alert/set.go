@@ -251,4 +251,6 @@ func (r *ruleState) advance(clock int64) {
 			}
 		})
 	}
+
+	r.reportJoined()
 }

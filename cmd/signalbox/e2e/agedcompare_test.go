@@ -41,16 +41,6 @@ var agedDifferences = []agedDifference{
 		undo:   withoutOne("bus:t1 group:fleet late:true"),
 	},
 	{
-		why:    "A rule without by is judged per device. Its firing alert keeps its ID and episode, and gains the device's label.",
-		places: []string{"notifications", "alerts_history", "alerts_episodes", "Cassandra alerts", "Cassandra alerts_history"},
-		undo:   replacing("charger:c1 ", "", "charger:c1", "", " charger=c1", ""),
-	},
-	{
-		why:    "Alertmanager identifies an alert by its labels, so it takes that alert for a new one. The changelog has the step.",
-		places: []string{"Alertmanager"},
-		undo:   withoutOne("charger:c1"),
-	},
-	{
 		why:    "The branches of a UNION ALL shared their row IDs, so the twin has only the second. The upgrade recomputes the table.",
 		places: []string{"figures", "Cassandra figures"},
 		below:  9,
