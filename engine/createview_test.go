@@ -92,43 +92,6 @@ func TestEditsOfViewsReachTheirReaders(t *testing.T) {
 	checkAnswers(t, e, map[string]string{"SELECT n FROM n WHERE bus = 'c'": "1"})
 }
 
-func TestRulesRefuseViewsThatHideTheEndOfAnAlert(t *testing.T) {
-	const script = `
-		CREATE STREAMING TABLE newest AS
-		SELECT max(time) AS time, bus, max_by(speed, time) AS speed, max_by(passengers, time) AS passengers FROM STREAM bus GROUP BY bus;
-		CREATE VIEW moving AS SELECT time, bus, speed * 3.6 AS kmh, passengers FROM STREAM bus WHERE speed > 0;
-		CREATE VIEW measured AS SELECT * FROM STREAM bus WHERE speed IS NOT NULL AND bus <> 'spare';
-		CREATE VIEW now_moving AS SELECT * FROM STREAM newest WHERE speed > 0;
-		CREATE VIEW in_service AS SELECT * FROM STREAM newest WHERE bus <> 'spare';`
-	e := withTariff(t)
-	commitFiles(t, e, script)
-
-	for rule, refused := range map[string]bool{
-		"from: moving, expr: kmh > 80":                                true,
-		"from: moving, expr: passengers > 5, resolve: kmh < 5":        true,
-		"from: moving JOIN tariff ON bus = site, expr: kmh > cents":   true,
-		"from: now_moving, expr: passengers > 5":                      true,
-		"from: moving, expr: passengers > 5":                          false,
-		"from: moving, expr: kmh > 80, keep_firing_for: 1m":           false,
-		"from: now_moving, absent_for: 1m":                            false,
-		"from: measured, expr: speed > 20":                            false,
-		"from: in_service, expr: speed > 20":                          false,
-		"from: (SELECT * FROM bus WHERE speed > 0), expr: speed > 20": false,
-	} {
-		file := ddl.File{Name: "rules.yaml", Text: "groups: [{name: g, rules: [{alert: A, " + rule + "}]}]"}
-		_, err := e.Plan(ddl.Change{Rules: []ddl.File{file}})
-		if (err != nil) != refused || (refused && !strings.Contains(err.Error(), "rows that could end the alert")) {
-			t.Errorf("%s: %v", rule, err)
-		}
-	}
-
-	commitFiles(t, e, "", "from: measured, expr: speed > 20")
-	edit := ddl.File{Name: "f.sql", Text: "CREATE VIEW measured AS SELECT * FROM STREAM bus WHERE speed > 0"}
-	if _, err := e.Plan(ddl.Change{SQL: []ddl.File{edit}}); err == nil || !strings.Contains(err.Error(), "g/A would not work") {
-		t.Errorf("the edit of the view: %v", err)
-	}
-}
-
 func TestARuleWithoutByFollowsARenamedDeviceKey(t *testing.T) {
 	const script = `
 		CREATE STREAM keyed (time TIMESTAMP, bus STRING, speed DOUBLE) OPTIONS (key 'bus');

@@ -117,6 +117,89 @@ func TestOnlyAFilterOnTheRulesColumnsClearsAnAlert(t *testing.T) {
 	}
 }
 
+// A query in from has the same episodes as a subquery and as a view. Two buses are full, and one of them empties.
+func TestAFilterInFromDoesNotHideTheEndOfAnAlert(t *testing.T) {
+	const windows = " AS SELECT window.end AS time, bus, max(n) AS n" + doorReadings + "GROUP BY window(time, '2 seconds'), bus;"
+	const tables = latestCounts + `
+		CREATE STREAMING TABLE filtered AS SELECT * FROM STREAM door WHERE n > 20;
+		CREATE STREAMING TABLE totals AS SELECT bus, max(time) AS time, 80 * min(n) DIV max(n) AS n FROM STREAM door GROUP BY bus;
+		CREATE STREAMING TABLE closed_windows` + windows + "CREATE STREAMING TABLE open_windows OPTIONS (mode 'update')" + windows
+	const limits = "(SELECT * FROM VALUES ('b0', 50), ('b0', 55), ('b1', 50) AS l(bus, most))"
+	one, both := []string{"b1 firing"}, []string{"b0 firing", "b1 firing"}
+
+	for _, c := range []struct {
+		query, keys string
+		want        []string
+	}{
+		{"SELECT * FROM door WHERE n > 50", "expr: n > 60", one},
+		{"SELECT * FROM door WHERE n > 50", "expr: n > 60, resolve: n < 20", one},
+		{"SELECT * FROM door WHERE n > 50", "expr: n > 60, resolve: n < 5", both},
+		{"SELECT * FROM door WHERE n > 50", "expr: n > 0", both},
+		{"SELECT * FROM door WHERE n > 50 AND bus <> 'b0'", "expr: n > 60", one},
+		{"SELECT * FROM door WHERE n <> 10", "expr: 600 / (n - 10) > 1", both},
+		{"SELECT time, bus, 2 * n AS twice FROM door WHERE n > 50", "expr: twice > 120", one},
+		{"SELECT * FROM door WHERE unix_seconds(time) < " + fmt.Sprint(clockStart/second+8), "expr: n > 60", both},
+		{"SELECT * FROM door JOIN " + limits + " USING (bus) WHERE n > most", "expr: n > most + 1", one},
+		{"SELECT * FROM (SELECT time, bus, explode(array(n, n - 1)) AS n FROM door) WHERE n > 50", "expr: n > 60", one},
+		{"SELECT * FROM door WHERE n > 50 UNION ALL SELECT * FROM gps WHERE n > 50", "expr: n > 60", one},
+		{"SELECT * FROM filtered WHERE n > 50", "expr: n > 60", one},
+		{"SELECT * FROM latest WHERE n > 50", "expr: n > 60", one},
+		{"SELECT * FROM latest WHERE n > 50", "expr: n > 0", one},
+		{"SELECT * FROM totals WHERE n > 50", "expr: n > 0", one},
+		{"SELECT * FROM closed_windows WHERE n > 50", "expr: n > 60", one},
+		{"SELECT * FROM open_windows WHERE n > 50", "expr: n > 60", one},
+	} {
+		for _, from := range []string{"v", `"(` + c.query + `)"`} {
+			w := sourceNetwork(t, engine.Level, tables+"CREATE VIEW v AS "+c.query, "by: [bus], from: "+from+", "+c.keys)
+			for _, first := range []int64{70, 10} {
+				for range 8 {
+					w.links[1].live = []sample{{"door", "b1", w.clock, 70}}
+					w.links[2].live = []sample{{"door", "b2", w.clock, 0}}
+					w.read(w.links[0], first)
+				}
+			}
+
+			w.expectActive(fmt.Sprint(from, c), c.want...)
+			if w.fired > 2 {
+				t.Errorf("%s, %v: %v", from, c, w.alerts)
+			}
+		}
+	}
+}
+
+func TestASubqueryKeepsTheOrderOfReadings(t *testing.T) {
+	for _, source := range []string{"door", "latest"} {
+		for _, backlog := range []bool{false, true} {
+			w := sourceNetwork(t, engine.Level, latestCounts, "from: (SELECT * FROM "+source+" WHERE n > 50), expr: n > 60, value: n")
+			l := w.links[0]
+			w.read(l, 10)
+			l.down = backlog
+			for _, n := range []int64{70, 10, 80, 90, 10} {
+				l.live = append(l.live, sample{"door", "b0", w.clock, n})
+				w.clock += second
+			}
+			w.pass(70)
+			l.down = false
+			w.pass(5)
+
+			if got := fmt.Sprint(w.episodes()); got != "[{1 2 70 70} {3 5 80 90}]" {
+				t.Errorf("%s, as a backlog: %v: %s", source, backlog, got)
+			}
+		}
+	}
+}
+
+func TestAnAlertOnASubqueryResolvesOnceTheLevelHasRisen(t *testing.T) {
+	w := sourceNetwork(t, feature.AlertSources.Level()-1, "", "from: (SELECT * FROM door WHERE n > 50), expr: n > 60, by: [bus]")
+	w.read(w.links[0], 70)
+	w.read(w.links[0], 10)
+	w.expectActive("before", "b0 firing")
+
+	w.entry(fsm.RaiseItem(engine.Level))
+	w.read(w.links[0], 10)
+	w.expectActive("afterwards")
+}
+
 func TestARuleJudgesOnlyFullSlidingWindows(t *testing.T) {
 	w := sourceNetwork(t, engine.Level, "CREATE STREAMING TABLE t OPTIONS (mode 'update') AS SELECT window.end AS time, bus, avg(n) AS n"+
 		doorReadings+"GROUP BY window(time, '30 seconds', '5 seconds'), bus;", "from: t, expr: n > 50")

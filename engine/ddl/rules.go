@@ -116,9 +116,6 @@ func (p *planner) buildRule(r, old *Rule) *Rule {
 	if err == nil && p.features().Has(feature.RuleAnalysis) { // At lower levels, its first row suspends such a rule.
 		err = next.checkTypes()
 	}
-	if err == nil {
-		err = p.checkViewFilter(&next)
-	}
 	if err != nil {
 		p.refuseRule(r, err)
 		return nil

@@ -194,16 +194,16 @@ type input struct {
 	waited   bool                 // see Changes
 	agent    func(row int) string // returns the sender of a row; nil if the senders are not known
 	hidden   []bool               // see latest.View.Rows
-	filtered []bool               // marks the readings that the table leaves out; see filterView
+	filtered []bool               // marks the readings that a filter leaves out; see filterView and ownFilter
 }
 
 // apply runs the query of a rule over rows of a relation. The result is valid until the next call.
-func (r *Runner) apply(p *Rule, from string, rows stream.Batch, spent int64) (*stream.Result, error) {
+func (r *Runner) apply(pipe *stream.Pipeline, from string, rows stream.Batch, spent int64) (*stream.Result, error) {
 	clock := r.host.Clock()
 	r.batch[0] = rows
 	r.source[0] = stream.Source{Name: from, Batches: r.batch[:]}
 	r.input = stream.Entry{Index: clock.Index, Time: clock.Tick, Clock: clock.Now, Spent: spent, Sources: r.source[:]}
-	return p.pipe.Apply(&r.input)
+	return pipe.Apply(&r.input)
 }
 
 // observe runs the query of a rule over an input, and passes the resulting rows to the alert set.
@@ -215,7 +215,7 @@ func (r *Runner) observe(rule int, from Relation, in *input) error {
 	}
 
 	r.observed += in.Count()
-	res, err := r.apply(p, from.Declared().Name, in.Batch, p.Quota.Refill(tick))
+	res, err := r.apply(p.pipe, from.Declared().Name, in.Batch, p.Quota.Refill(tick))
 	if err != nil {
 		return fmt.Errorf("engine: %s: %w", *p.label, err)
 	}
@@ -235,6 +235,9 @@ func (r *Runner) observe(rule int, from Relation, in *input) error {
 
 	rows, origins = r.combine(p, rows, origins)
 	rows, origins = withoutFiltered(rows, origins, in.filtered)
+	if rows, origins, err = r.withLeftOut(rule, from, in, rows, origins); err != nil {
+		return fmt.Errorf("engine: %s: %w", *p.label, err)
+	}
 	if scan := p.reeval.scanOf(in.Rows); scan >= 0 && p.reeval.clocked && r.host.Features().Has(feature.AlertDefaults) {
 		rows = withBlanksUnknown(rows, origins, in.Rows, p.reeval.measured[scan])
 	}

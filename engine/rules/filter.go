@@ -163,12 +163,22 @@ func withoutFiltered(rows *column.Batch, origins []int32, filtered []bool) (*col
 		return rows, origins
 	}
 
+	healthy := healthyRows(rows)
+	return keepRows(rows, origins, func(i int) bool { return healthy(i) || !filtered[origins[i]] })
+}
+
+// healthyRows returns a function that reports whether result row i can end an alert, and starts none.
+func healthyRows(rows *column.Batch) func(i int) bool {
 	cond := rows.Cols[rows.Schema.Ordinal(alert.CondColumn)]
 	resolve := rows.Cols[rows.Schema.Ordinal(alert.ResolveColumn)]
+	return func(i int) bool { return !isTrue(cond, i) && (!cond.IsNull(i) || isTrue(resolve, i)) }
+}
+
+// keepRows returns the wanted result rows with their origins.
+func keepRows(rows *column.Batch, origins []int32, wanted func(i int) bool) (*column.Batch, []int32) {
 	var keep, from []int32
 	for i, origin := range origins {
-		healthy := !isTrue(cond, i) && (!cond.IsNull(i) || isTrue(resolve, i))
-		if healthy || !filtered[origin] {
+		if wanted(i) {
 			keep = append(keep, int32(i))
 			from = append(from, origin)
 		}

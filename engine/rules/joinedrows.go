@@ -29,11 +29,7 @@ func (r *Runner) combine(p *Rule, rows *column.Batch, origins []int32) (*column.
 	identifying := append(slices.Clone(rows.Cols[:len(p.By)]), rows.Cols[rows.Schema.Ordinal(alert.TimeColumn)])
 
 	// Choose the row that represents each group.
-	type groupKey struct {
-		origin int32
-		cells  string
-	}
-	groups := map[groupKey]int{}
+	groups := map[rowIdentity]int{}
 	var chosen, from []int32 // for each group: the chosen row, and its origin
 	var allResolve []bool
 	var cells []byte
@@ -44,10 +40,10 @@ func (r *Runner) combine(p *Rule, rows *column.Batch, origins []int32) (*column.
 			cells = codec.AppendCell(cells, c, i)
 		}
 
-		g, known := groups[groupKey{origin, string(cells)}]
+		g, known := groups[rowIdentity{origin, string(cells)}]
 		if !known {
 			g = len(chosen)
-			groups[groupKey{origin, string(cells)}] = g
+			groups[rowIdentity{origin, string(cells)}] = g
 			chosen = append(chosen, int32(i))
 			from = append(from, origin)
 			allResolve = append(allResolve, true)

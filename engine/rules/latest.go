@@ -198,7 +198,7 @@ func (r *Runner) meetCondition(rule int, table Relation, view *latest.View, v *l
 	}
 
 	rows, hidden := view.Rows(v)
-	res, err := r.apply(p, table.Declared().Name, stream.Batch{Rows: rows}, p.Quota.Refill(tick))
+	res, err := r.apply(p.pipe, table.Declared().Name, stream.Batch{Rows: rows}, p.Quota.Refill(tick))
 	// An error is reported later, by observe.
 	if err != nil || res.Rows == nil {
 		return nil

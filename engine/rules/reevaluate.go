@@ -209,7 +209,7 @@ func (r *Runner) evaluate(p *Rule, catalog Catalog, keys []int32, readings [][]b
 			continue
 		}
 
-		res, err := r.apply(p, from.Name, stream.Batch{Rows: rows}, 0)
+		res, err := r.apply(p.pipe, from.Name, stream.Batch{Rows: rows}, 0)
 		if err != nil {
 			return err
 		}

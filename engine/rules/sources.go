@@ -35,6 +35,7 @@ type sources struct {
 	rowKey          []string    // the columns that identify a row of the table that the rule reads; see findRowKey
 	hasCondition    bool        // see findFilterView
 	filter          *filterView // nil unless the rule reads a table that only filters a stream
+	ownFilter       *ownFilter  // nil unless the rule's own query filters its rows
 
 	followsRows bool // the value of Runner.followsRows for which the fields were computed
 
@@ -85,6 +86,8 @@ func (r *Runner) findSources(catalog Catalog, rule *Rule, by []string) sources {
 	}
 	if rule.AbsentFor > 0 {
 		s.filter = nil // A reading that the table leaves out must count as silence.
+	} else if s.followsRows {
+		s.ownFilter = findOwnFilter(rule.Rule, s.keyOfCurrentRows(rule))
 	}
 
 	for _, r := range catalog.Declared().Dependencies(rule.Sources) {
@@ -105,6 +108,18 @@ func (r *Runner) findSources(catalog Catalog, rule *Rule, by []string) sources {
 		}
 	}
 	return s
+}
+
+// keyOfCurrentRows returns the key of the only table that a rule reads, if that updates its rows and has no windows.
+func (s *sources) keyOfCurrentRows(rule *Rule) []string {
+	scans := rule.reeval.scans
+	if len(scans) != 1 || scans[0].Changelog == plan.AppendOnly || s.windowed {
+		return nil
+	}
+	if table := s.catalog.Declared().Find(scans[0].Table); table != nil && len(table.Key) > 0 {
+		return table.Key
+	}
+	return s.rowKey
 }
 
 // readsTable adjusts the timeouts for a rule that reads a streaming table. Rows of windows arrive
