@@ -61,6 +61,12 @@ func (o *observer) takeLate(a instance, x *reading, in arrival) {
 	j := a.openJournal()
 	j.noDataAfter = o.NoDataAfter
 	j.stale = true
+	if o.mayBeBehind(a, &in) {
+		// Silence then counts from the arrival, as after an upload, and the next reading can show that the clock runs.
+		in.delayedBy = ""
+		a.cutoff = cmp.Or(a.cutoff, newCutoff())
+		a.cutoff.ages.observe(ageSample{o.Tick - x.at, o.Tick}, o.features)
+	}
 	o.awaitMore(a, x, &in)
 	j.voidVersions(&e, in.changed)
 
@@ -80,6 +86,20 @@ func (o *observer) takeLate(a instance, x *reading, in arrival) {
 	if i >= backlogInputs && in.class != classResent {
 		a.settle(i - keptInputs)
 	}
+}
+
+// mayBeBehind reports whether absent_for must allow for a slow clock, although an outage seems to explain the age of a
+// key's first reading. Every agent seems to return from one when it first connects.
+func (o *observer) mayBeBehind(a instance, in *arrival) bool {
+	r := a.rule
+	firstLive := a.Last() == unset && !o.Replayed && !o.Windows
+	if r.timing.Absent == 0 || in.delayedBy == "" || !firstLive {
+		return false
+	}
+
+	justWatched := o.newestWatch(r, in) >= o.oldest
+	caughtUp := r.set.env.Frontier(r.position, in.delayedBy) >= o.oldest
+	return justWatched && caughtUp
 }
 
 // skipOldState notes a row from before the cutoff, so that older rows cannot start an alert either.

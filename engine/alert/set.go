@@ -48,6 +48,8 @@ type Stats struct {
 type Set struct {
 	// Oldest is the event time (µs) before which a reading that arrives now is historical. The caller keeps it current.
 	Oldest int64
+	// Now is the clock of the log entry (µs), or 0 if it is unknown. The caller keeps it current too.
+	Now int64
 
 	env      Environment
 	features feature.Set

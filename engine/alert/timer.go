@@ -28,6 +28,11 @@ const refuted = "its backlog shows that the condition did not last for long enou
 // delivered, the timer takes effect, is deferred, or fires the alert as unconfirmed.
 func (a instance) expire() {
 	r := a.rule
+	if a.absenceIsEarly() {
+		a.delay.trails = true
+		return
+	}
+
 	// at and now are in the time of the key's device, and byRule is the deadline in the time of the rule's clock. The
 	// two differ by the skew; see delay. byNoData says that the deadline is the one for a lack of data.
 	at, byNoData := a.Next(&r.timing)
@@ -67,6 +72,19 @@ func (a instance) expire() {
 	default:
 		a.elapse()
 	}
+}
+
+// absenceIsEarly reports whether the deadline is that of absent_for, although less time has passed since the last reading
+// arrived. The rule's clock was then unknown or held back at that arrival, and did not show that the device trails it.
+func (a instance) absenceIsEarly() bool {
+	r := a.rule
+	if !r.replays() || r.set.Now == 0 || a.delay.trails || a.delay.by <= inTransit {
+		return false
+	}
+
+	isAbsence := r.timing.Absent > 0 && !a.Calming() && !a.NextIsDue(&r.timing)
+	arrived := a.Last() + int64(a.delay.by)
+	return isAbsence && later(arrived, r.timing.Absent) > r.set.Now+inTransit
 }
 
 // expireIfOverdue ends the extra minute of a deferred pending alert on time, even while other agents hold the rule's

@@ -31,6 +31,7 @@ func (r *Runner) Run(ran func(kind ddl.Kind, id string, rows, transitions int)) 
 
 	clock := r.host.Clock()
 	r.set.Expire(clock.Now)
+	r.set.Now = clock.Now
 	r.set.Oldest = clock.Now - clock.MaxAge
 
 	r.findHolds()
