@@ -102,7 +102,7 @@ func (s *Sink) replace(path string) error {
 		return fmt.Errorf("sqlite: checkpoint before the copy is installed: %w", err)
 	}
 
-	err := s.db.Close()
+	err := s.disconnect()
 	for _, suffix := range []string{"-wal", "-shm"} {
 		if rm := os.Remove(s.opt.Path + suffix); rm != nil && !errors.Is(rm, os.ErrNotExist) {
 			err = errors.Join(err, rm)
@@ -117,7 +117,7 @@ func (s *Sink) replace(path string) error {
 	}
 
 	// Reconnect even after a failure, to whichever file is in place.
-	s.db = connect(s.opt.Path, s.opt.BusyTimeout)
+	s.connect()
 	s.state = nil
 	return errors.Join(err, s.ready())
 }

@@ -31,7 +31,7 @@ const (
 // to read the database would then believe that it is alone, and remove the write-ahead log that is in use.
 func (s *Sink) open() (err error) {
 	s.truncated, err = checkFile(s.opt.Path)
-	s.db = connect(s.opt.Path, s.opt.BusyTimeout)
+	s.connect()
 	s.state = nil
 	return err
 }
@@ -234,11 +234,11 @@ func (s *Sink) Missing() string {
 
 // renew implements Renew. The caller holds s.mu.
 func (s *Sink) renew(why string) error {
-	_ = s.db.Close() // An error does not matter, because nothing more is written to this file.
+	_ = s.disconnect() // An error does not matter, because nothing more is written to this file.
 	now := time.Now().UTC()
 	aside := s.opt.Path + asideName + now.Format("20060102T150405.000Z")
 	if err := setFileAside(s.opt.Path, aside); err != nil {
-		s.db = connect(s.opt.Path, s.opt.BusyTimeout)
+		s.connect()
 		s.state = nil
 		return fmt.Errorf("sqlite: %s; it cannot be set aside: %w", why, err)
 	}

@@ -47,9 +47,7 @@ func (s *Sink) read(p engine.Past, run func(*scan, context.Context) error) error
 	writer := s.db
 	s.mu.Unlock()
 
-	db := connect(s.opt.Path, s.opt.BusyTimeout)
-	defer db.Close()
-	tx, t, err := s.beginRead(db, p.Table)
+	tx, t, err := s.beginRead(p.Table)
 	if err != nil || t == nil { // Without a table, nothing was written yet.
 		return err
 	}
@@ -77,7 +75,7 @@ func (s *Sink) read(p engine.Past, run func(*scan, context.Context) error) error
 
 // beginRead returns a read transaction, and a copy of the table's description that matches it. Both are nil if the
 // table does not exist.
-func (s *Sink) beginRead(db *sql.DB, name string) (*sql.Tx, *table, error) {
+func (s *Sink) beginRead(name string) (*sql.Tx, *table, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.ready(); err != nil {
@@ -89,7 +87,7 @@ func (s *Sink) beginRead(db *sql.DB, name string) (*sql.Tx, *table, error) {
 		return nil, nil, nil
 	}
 
-	tx, err := db.BeginTx(context.Background(), &sql.TxOptions{ReadOnly: true})
+	tx, err := s.readers.BeginTx(context.Background(), &sql.TxOptions{ReadOnly: true})
 	if err != nil {
 		return nil, nil, err
 	}

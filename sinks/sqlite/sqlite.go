@@ -89,6 +89,7 @@ type Sink struct {
 
 	mu        sync.Mutex // guards all fields below and serialises writers
 	db        *sql.DB    // has one connection; replaced together with the file
+	readers   *sql.DB    // the connections of scans; replaced together with db
 	state     *state     // what the database holds; nil if it must be read again
 	truncated bool       // the file was too short when it was opened; see checkWhole
 	closed    bool
@@ -138,7 +139,7 @@ func OpenUnloaded(o Options) (*Sink, error) {
 	s.declared = map[string]sinks.Table{}
 	s.instance = rand.Text()
 	if err := s.open(); err != nil {
-		return nil, errors.Join(err, s.db.Close())
+		return nil, errors.Join(err, s.disconnect())
 	}
 	return s, nil
 }
@@ -175,6 +176,18 @@ func connect(path string, busy time.Duration) *sql.DB {
 	db.SetMaxOpenConns(1)
 	return db
 }
+
+// connect sets the handles of the file. One connection for reading stays open, because a new one must parse the schema,
+// which costs more than a small query.
+func (s *Sink) connect() {
+	s.db = connect(s.opt.Path, s.opt.BusyTimeout)
+	s.readers = connect(s.opt.Path, s.opt.BusyTimeout)
+	s.readers.SetMaxOpenConns(0)
+	s.readers.SetMaxIdleConns(1)
+}
+
+// disconnect closes the handles. A scan that is under way keeps its connection until it ends.
+func (s *Sink) disconnect() error { return errors.Join(s.readers.Close(), s.db.Close()) }
 
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "sqlite" }
@@ -251,7 +264,7 @@ func (s *Sink) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
-	return s.db.Close()
+	return s.disconnect()
 }
 
 // markPermanent wraps sinks.ErrPermanent around the errors that a retry cannot fix.
