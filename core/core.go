@@ -416,7 +416,7 @@ func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup, fau
 	cancel()
 	wg.Wait()
 	closeStore := p.store.Stop
-	if fault != nil || p.machine.Diverged() != "" {
+	if fault != nil || p.machine.Diverged() != "" || n.simulation.crashes() {
 		closeStore = p.store.Close // the state may be wrong, so it must not replace the log
 	}
 	if err := closeStore(); err != nil {

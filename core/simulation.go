@@ -18,6 +18,7 @@ type Simulation struct {
 	node     *Node
 	attached atomic.Bool // set by Attach
 	paced    atomic.Bool // the argument of the last Commit
+	crashed  atomic.Bool // set by Crash
 }
 
 // Simulate must be called before Run. apply replaces the call of Engine.Apply, so that it can be measured.
@@ -43,6 +44,11 @@ func (s *Simulation) Commit(again bool) error {
 }
 
 func (s *Simulation) pacesCommits() bool { return s != nil && s.paced.Load() }
+
+// Crash makes the node stop without a snapshot, so that its next start replays the log as it does after a kill.
+func (s *Simulation) Crash() { s.crashed.Store(true) }
+
+func (s *Simulation) crashes() bool { return s != nil && s.crashed.Load() }
 
 // entryClock returns the clock for the node's own entries. s may be nil.
 func (s *Simulation) entryClock(now func() time.Time) func() time.Time {

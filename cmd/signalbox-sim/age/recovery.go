@@ -12,7 +12,7 @@ import (
 const snapshotCheck = 30 * time.Second
 
 // recovery measures the longest crash recovery. It drives the fleet from one snapshot until the next is due, and then
-// restarts the node. A node takes no snapshot when it stops, so it replays as much as after a kill.
+// restarts the node as after a crash.
 func (b *bench) recovery() error {
 	n := b.node
 	sent, written := b.fleet.link.readings, writtenMB()
@@ -30,8 +30,12 @@ func (b *bench) recovery() error {
 	readings := b.fleet.link.readings - sent
 	written = writtenMB() - written
 
+	n.simulation.Crash()
 	if err := n.stop(); err != nil {
 		return err
+	}
+	if n.snapshotMB() != snapshot {
+		return errors.New("the node has taken another snapshot, so its restart would replay too little")
 	}
 	n.log = nil
 	n.machine = nil
