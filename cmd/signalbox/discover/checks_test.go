@@ -83,7 +83,7 @@ func TestAlternativesApply(t *testing.T) {
 }
 
 func TestReferenceListsTheChecks(t *testing.T) {
-	const path, header = "../../../docs/discover-reference.md", "| Check | Meaning |\n|---|---|\n"
+	const path, header = "../../../docs/discover.md", "| Check | Meaning |\n|---|---|\n"
 	before, rest, _ := strings.Cut(fileText(t, path), header)
 	_, after, _ := strings.Cut(rest, "\n\n")
 	rows := ""
