@@ -120,7 +120,7 @@ func (v *verdicts) checkAllAreNeeded(t *testing.T) {
 
 // The manual announces a warning exactly where the matrix accepts one for a whole kind of table.
 func TestManualAgreesWithExceptions(t *testing.T) {
-	_, text, _ := strings.Cut(read(root+"docs/reference/history.md"), "\n| A row belongs to ")
+	_, text, _ := strings.Cut(read(root+"docs/history.md"), "\n| A row belongs to ")
 	text, _, _ = strings.Cut(text, "\n\n")
 	lines, exceptions := strings.Split(text, "\n"), loadExceptions(t)
 	if len(lines) != 2+len(kinds) {
