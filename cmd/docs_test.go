@@ -154,11 +154,10 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 	if err != nil || len(docs) == 0 {
 		t.Fatal("no documents", err)
 	}
-	reference, err := filepath.Glob(filepath.Join(dir, "docs", "reference", "*.md"))
-	if err != nil || len(reference) == 0 {
-		t.Fatal("no reference pages", err)
+	for _, folder := range []string{".", "simulator/clustersim", "cmd/signalbox-sim/age"} {
+		docs = append(docs, filepath.Join(dir, folder, "README.md"))
 	}
-	for _, path := range slices.Concat(docs, reference, []string{filepath.Join(dir, "README.md")}) {
+	for _, path := range docs {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

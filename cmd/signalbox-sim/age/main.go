@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command age runs a real core node on simulated time with the traffic of a bus fleet, and reports what grows and what
-// queries and operations cost afterwards. Start it with make age; docs/ageing.md explains the output.
+// queries and operations cost afterwards. Start it with make age; README.md explains the output.
 package main
 
 import (
