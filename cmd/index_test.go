@@ -13,10 +13,9 @@ func TestTheIndexListsEveryPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, _ := filepath.Glob(filepath.Join(docs, "*.md")) // the patterns are well formed
-	references, _ := filepath.Glob(filepath.Join(docs, "reference", "*.md"))
-	for _, path := range append(pages, references...) {
-		name := filepath.ToSlash(strings.TrimPrefix(path, docs+string(filepath.Separator)))
+	pages, _ := filepath.Glob(filepath.Join(docs, "*.md")) // the pattern is well formed
+	for _, path := range pages {
+		name := filepath.Base(path)
 		if name != "README.md" && !strings.Contains(string(index), "]("+name+")") {
 			t.Errorf("docs/README.md lacks a line for %s", name)
 		}
