@@ -46,7 +46,7 @@ type Config struct {
 	HBase     hbaseConfig     `yaml:"hbase" help:"results and alerts in HBase, through its REST gateway; off without url"`
 	Files     file.Options    `yaml:"files" help:"results as files; off without dir"`
 
-	Endpoints []endpointConfig `yaml:"endpoints" help:"HTTP endpoints, to which the table option endpoint sends rows; see docs/reference/endpoints.md"`
+	Endpoints []endpointConfig `yaml:"endpoints" help:"HTTP endpoints, to which the table option endpoint sends rows; see docs/endpoints.md"`
 }
 
 type sqliteConfig struct {

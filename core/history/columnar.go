@@ -11,7 +11,7 @@ import (
 )
 
 // The body of a columnar block consists of a directory (contents) followed by sections. Each of them ends with its own
-// CRC32C, so that a query can read and check only the sections that it needs. docs/storage.md describes the format.
+// CRC32C, so that a query can read and check only the sections that it needs. DESIGN.md describes the format.
 
 // pageRows is how many rows share a minimum and a maximum. It is part of the format.
 const pageRows = 1024

@@ -2,7 +2,7 @@
 //
 // Every log entry is in exactly one of three states. It is held in a checksummed block; it is absent, and the manifest
 // records what is known about it; or it is in a hole that a peer may still fill. Reads fail rather than skip a hole.
-// A failing disk costs history, never ingestion. The package knows nothing about queries. See docs/storage.md.
+// A failing disk costs history, never ingestion. The package knows nothing about queries. See DESIGN.md.
 package history
 
 import (

@@ -16,7 +16,7 @@ import (
 	"signalbox/engine/column"
 )
 
-// Mapping says how messages of a topic become readings of a stream. docs/mapping.md has an example of every key.
+// Mapping says how messages of a topic become readings of a stream. docs/mapping.md lists all keys.
 type Mapping struct {
 	Topic      string   `yaml:"topic" help:"topic pattern; {name} and + match one level, a final # any number. $share/GROUP/… is a shared subscription"`
 	Format     string   `yaml:"format" default:"line_protocol" help:"line_protocol, json, csv ($[0], $[1], …, or $.name with a header line), pairs (a=1&b=2), text (the payload is $), bytes ($ is the payload in hexadecimal); cbor, msgpack, xml, senml, nmea, protobuf (with schema) and sparkplug use the same paths as json"`

@@ -34,7 +34,7 @@ const (
 // Class classifies a streaming table. Repair, refresh, resending and rules all base their decisions on it.
 //
 // It follows from the plans of the table and of those that it reads, never from rows or state, so all nodes agree.
-// docs/reference/history.md says what it means for each operation.
+// docs/history.md says what it means for each operation.
 type Class struct {
 	Rows    RowKind
 	Depends Dependence

@@ -27,7 +27,7 @@ import (
 // defaultTimeout bounds one poll.
 const defaultTimeout = 30 * time.Second
 
-// Config is one source. docs/reference/reference-data.md describes the keys.
+// Config is one source. docs/reference-data.md describes the keys.
 type Config struct {
 	Name     string        `yaml:"name" help:"name in the table option source"`
 	URL      string        `yaml:"url" secret:"true" reload:"true" help:"postgres://… or https://…"`

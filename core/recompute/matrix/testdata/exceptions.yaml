@@ -1,5 +1,5 @@
 # The cells of the matrix in which a table may differ from an undisturbed run, if the product warns and names it.
-# An entry applies to kinds of table (the rows of the table in docs/reference/history.md), to recipes, or else to all.
+# An entry applies to kinds of table (the rows of the table in docs/history.md), to recipes, or else to all.
 
 - reason: With late_data 'report', closed rows stay closed. Status gives the command that recomputes them.
   operations: [report]

@@ -43,7 +43,7 @@ type Check struct {
 
 type detector func(*Input) ([]model.Finding, error)
 
-// All lists the checks, the most severe first. docs/discover-reference.md is generated from it.
+// All lists the checks, the most severe first. The table of checks in docs/discover.md is generated from it.
 var All = []Check{
 	{model.ValueLost, "A value in the messages reaches no column, or a reading is rejected.",
 		[]detector{fromReadings(emptyColumns, duplicateFields, falseHeader, typeConflict)}},
