@@ -396,7 +396,7 @@ func TestMentionsOfEarlierReleasesAreRecognized(t *testing.T) {
 // Design notes and test data are for contributors, who maintain the code for earlier releases.
 func TestTheManualDescribesOnlyThisRelease(t *testing.T) {
 	tree, releases, checked := os.DirFS(root(t)), earlierReleases(t), 0
-	allowed := []string{"CHANGELOG.md", "docs/upgrading.md", "docs/upgrading-older.md", "docs/formats.md"}
+	allowed := []string{"CHANGELOG.md", "docs/formats.md"}
 	err := fs.WalkDir(tree, ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || path == "." {
 			return err
@@ -410,7 +410,7 @@ func TestTheManualDescribesOnlyThisRelease(t *testing.T) {
 		checked++
 		text, err := fs.ReadFile(tree, path)
 		for _, mention := range pastMentions(string(text), releases) {
-			t.Errorf("%s:%s refers to an earlier release; update it, or move it to docs/upgrading.md", path, mention)
+			t.Errorf("%s:%s refers to an earlier release; update it, or move it to the changelog", path, mention)
 		}
 		return err
 	})
