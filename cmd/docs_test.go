@@ -293,16 +293,20 @@ func checkLinks(t *testing.T, dir string) {
 	}
 }
 
-var printedPage = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+var (
+	printedPage     = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+	mayMentionPages = regexp.MustCompile(`\.(go|js|html|css|sql|sh|py|ya?ml|tm?pl|service|mk|gitignore)$|` +
+		`^(Makefile|(pre|post)(inst|rm))$`)
+)
 
-// Help, error messages and the web UI send users to pages of the manual.
+// Help, error messages, the web UI, scripts and examples send users to pages of the manual.
 func TestPagesThatProgramsMentionExist(t *testing.T) {
 	dir, checked := root(t), 0
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() && (d.Name() == "testdata" || d.Name() == ".git") {
 			return errOrSkip(err)
 		}
-		if !slices.Contains([]string{".go", ".js", ".yaml", ".tmpl", ".service"}, filepath.Ext(path)) {
+		if !mayMentionPages.MatchString(d.Name()) {
 			return nil
 		}
 		text, err := os.ReadFile(path)

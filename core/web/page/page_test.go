@@ -11,6 +11,7 @@ import (
 	"signalbox/core/web/dashboard"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/internal/condition"
 )
 
 const good = `
@@ -137,5 +138,18 @@ func TestLayersNeedNoTilesButAPosition(t *testing.T) {
 	}
 	if err := check(strings.Replace(text, "query", "qeury", 1)); err == nil || !strings.Contains(err.Error(), "qeury") {
 		t.Errorf("a mistyped key: %v", err)
+	}
+}
+
+// The web UI and the notifications of built-in alerts link to /troubleshooting#CODE.
+func TestEveryConditionHasAnAnchor(t *testing.T) {
+	w := httptest.NewRecorder()
+	request := httptest.NewRequest(http.MethodGet, "/troubleshooting", nil)
+	Handler(func() []ddl.Document { return nil }).ServeHTTP(w, request)
+
+	for _, code := range condition.Codes() {
+		if !strings.Contains(w.Body.String(), `id="`+string(code)+`"`) {
+			t.Errorf("the page has no anchor for %s", code)
+		}
 	}
 }
