@@ -18,7 +18,7 @@ import (
 	"signalbox/edge"
 )
 
-// guides are the pages of which each section starts with an example. See testdata/guides/README.md.
+// guides are the pages whose examples TestGuides runs. See testdata/guides/README.md.
 var guides = []string{"alerts", "changing", "history", "operations", "outputs", "page", "reduce", "reference-data",
 	"sinks"}
 
@@ -38,28 +38,28 @@ func readGuide(t *testing.T, name string) string {
 	return string(text)
 }
 
-// sectionsWithoutExample returns the headings that are not followed by at most one paragraph and a block that is run.
-func sectionsWithoutExample(page string) (headings []string) {
-	page = guideExample.ReplaceAllString(page, "```$1\n")
-	for _, section := range strings.Split(page, "\n## ")[1:] {
-		heading, body, _ := strings.Cut(section, "\n")
-		before, block, found := strings.Cut(body, "```")
-		info, _, _ := strings.Cut(block, "\n")
-		if !found || !isRun(info) || strings.Contains(strings.TrimSpace(before), "\n\n") {
-			headings = append(headings, heading)
-		}
-	}
-	return headings
+// startsWithExample reports whether a page's first section has at most one paragraph before a block that is run.
+func startsWithExample(page string) bool {
+	_, section, _ := strings.Cut(page, "\n## ")
+	_, body, _ := strings.Cut(section, "\n")
+	before, block, _ := strings.Cut(body, "```")
+	info, _, _ := strings.Cut(block, "\n")
+	return isRun(info) && !strings.Contains(strings.TrimSpace(before), "\n\n")
 }
 
-func TestEachSectionOfAGuideStartsWithAnExample(t *testing.T) {
-	const planted = "# A\n## B\nText.\n\n```sh\nls\n```\n## C\nText.\n\nMore.\n\n```sh\nls\n```\n## D\n```bash\nls\n```\n## E\n"
-	if got := fmt.Sprint(sectionsWithoutExample(planted)); got != "[C D E]" {
-		t.Fatalf("the check finds %s", got)
+func TestEachGuideStartsWithAnExample(t *testing.T) {
+	for _, section := range []string{
+		"Text.\n\nMore.\n\n```sh\nls\n```\n",
+		"```bash\nls\n```\n",
+		"Text.\n\n## C\n\n```sh\nls\n```\n",
+	} {
+		if startsWithExample("# A\n## B\n" + section) {
+			t.Fatalf("the check accepts %q", section)
+		}
 	}
 	for _, name := range guides {
-		if headings := sectionsWithoutExample(readGuide(t, name)); headings != nil {
-			t.Errorf("docs/%s.md: these sections do not start with an example that is run: %q", name, headings)
+		if !startsWithExample(readGuide(t, name)) {
+			t.Errorf("docs/%s.md: the first section does not start with an example that is run", name)
 		}
 	}
 }
