@@ -45,7 +45,7 @@ install-files:
 	rm -rf $(SHARE)
 	install -d $(SHARE)/deploy
 	cp -R README.md CHANGELOG.md CONTRIBUTING.md LICENSE docs $(SHARE)
-	cp -R deploy/bus deploy/flume deploy/freezers deploy/helm deploy/helsinki deploy/prometheus deploy/regions $(SHARE)/deploy
+	cp -R deploy/bus deploy/cookbook deploy/devices deploy/flume deploy/freezers deploy/helm deploy/helsinki deploy/prometheus deploy/regions $(SHARE)/deploy
 	rm $(SHARE)/deploy/bus/bus.go
 	chmod -R u=rwX,go=rX $(SHARE) $(UNITS)/signalbox*.service
 

@@ -209,7 +209,7 @@ var testsOf = map[string][]string{
 // configuration.
 var testsAlso = []string{
 	"cmd/config", "deploy/dev", "deploy/dev/bubble", "deploy/dev/sample", "deploy/dev/suite", "deploy/dev/testlog",
-	"deploy/dev/bounded", "sinks/sinktest",
+	"deploy/dev/bounded", "deploy/dev/cookbook", "sinks/sinktest",
 	"edge/source/sourcetest", "edge/wire", "edge/decode/lineproto", "engine/...",
 }
 

@@ -161,7 +161,7 @@ func TestMistakes(t *testing.T) {
 		`SELECT time FROM STREAM bus WHERE time > now() - 5m`:                     "INTERVAL 5 MINUTES",
 		`SELECT time FROM STREAM bus HAVING passengers > 3`:                       "write WHERE",
 		`SELECT bus, count(*) AS n FROM STREAM bus GROUP BY bus HAVING count > 3`: "write count(*)",
-		`SELECT time FROM STREAM bus ASOF JOIN STREAM bus b ON b.bus = bus.bus`:   "What did the other sensor say",
+		`SELECT time FROM STREAM bus ASOF JOIN STREAM bus b ON b.bus = bus.bus`:   "deploy/cookbook/latest/as-of-join",
 		`SELECT bus, FROM STREAM bus`:                                             "remove the comma",
 		`SELECT passengers::text AS x FROM STREAM bus`:                            "write STRING",
 		`SELECT route->>'a' AS x FROM STREAM bus`:                                 "get_json_object",

@@ -8,11 +8,12 @@ import (
 	"net/textproto"
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"signalbox/deploy/dev/cookbook"
 )
 
 // receiveMail accepts one SMTP session and returns its message.
@@ -45,10 +46,9 @@ func TestWeeklyReportRecipe(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil || runtime.GOOS != "linux" {
 		t.Skip("needs Linux and curl")
 	}
-	page := textOf("../../docs/cookbook", "reports.md")
-	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page, -1)
+	recipe := cookbook.Files(t, "reports/weekly-mail")
 	u := newNodeUser(t, "CREATE STREAM bus (time TIMESTAMP, line STRING, passengers BIGINT);\n"+
-		strings.Replace(blocks[0][1], "2 years", "99 years", 1))
+		strings.Replace(recipe["pipeline.sql"], "2 years", "99 years", 1))
 	readings := ""
 	for i, utc := range []string{"03-24 21:59", "03-24 22:00", "03-31 20:59", "03-31 21:00"} {
 		at, _ := time.Parse("2006-01-02 15:04", "2024-"+utc)
@@ -65,7 +65,7 @@ func TestWeeklyReportRecipe(t *testing.T) {
 	program := fmt.Sprintf("signalbox() { RUN_AS_SIGNALBOX=1 '%s' -test.run=%s signalbox \"$@\"; }\n", self, t.Name())
 	t.Setenv("CREDENTIALS_DIRECTORY", u.dir)
 	report := func(day string) ([]byte, error) {
-		return exec.CommandContext(t.Context(), "sh", "-c", program+blocks[1][1], "weekly-report", day).CombinedOutput()
+		return exec.CommandContext(t.Context(), "sh", "-c", program+recipe["weekly-report"], "weekly-report", day).CombinedOutput()
 	}
 	if out, err := report("no date"); err == nil {
 		t.Fatalf("a failed query was mailed: %s", out)

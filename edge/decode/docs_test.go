@@ -2,7 +2,6 @@ package decode
 
 import (
 	"flag"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -12,17 +11,14 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
-
-	"signalbox/engine/column"
-	"signalbox/engine/sql"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write what messages become into the documents; read the difference before you commit it")
+var rewrite = flag.Bool("rewrite", false, "write what messages become into the documents and into deploy/devices; read the difference before you commit it")
 
-// example is a part of a document: mappings, messages, and behind → what they become. docs/devices has headings and the streams
-// too. Control characters are written as their pictures: ␊ is a line feed.
+// example is a part of a document: mappings, messages, and behind → what they become. Control characters are written as
+// their pictures: ␊ is a line feed.
 type example struct {
-	title, streams, schema, mappings, messages string
+	title, schema, mappings, messages string
 }
 
 func examples(t *testing.T, file string) (out []example) {
@@ -30,7 +26,7 @@ func examples(t *testing.T, file string) (out []example) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var title, streams, schema string
+	var title, schema string
 	var block *strings.Builder
 	kind := ""
 	for line := range strings.Lines(string(text)) {
@@ -38,13 +34,11 @@ func examples(t *testing.T, file string) (out []example) {
 		switch {
 		case fenced && block == nil:
 			block, kind = &strings.Builder{}, fence
-		case fenced && kind == "sql":
-			streams, block = block.String(), nil
 		case fenced && kind == "proto":
 			schema, block = block.String(), nil
 		case fenced && kind == "yaml":
-			out = append(out, example{title, streams, schema, block.String(), ""})
-			streams, schema, block = "", "", nil
+			out = append(out, example{title, schema, block.String(), ""})
+			schema, block = "", nil
 		case fenced:
 			if kind == "" && len(out) > 0 && out[len(out)-1].messages == "" {
 				out[len(out)-1].messages = block.String()
@@ -84,34 +78,47 @@ func (e *example) decoder(t *testing.T) *Decoder {
 	return d
 }
 
+// player decodes one message after the other.
+type player struct {
+	d      *Decoder
+	faults int // how many it has reported
+}
+
+// play returns a line for each row, refusal and new kind of fault that a message causes.
+func (p *player) play(topic, payload, prefix string) string {
+	var out strings.Builder
+	decode(p.d, topic, payload)
+	for row := range strings.Lines(rows(p.d)) {
+		if _, why, refused := strings.Cut(row, " reason="); refused {
+			why, _, _ = strings.Cut(why, " payload=")
+			row = "refused: " + strings.Replace(why, " detail=", ", ", 1) + "\n"
+		}
+		out.WriteString(prefix + row)
+	}
+	for _, f := range p.d.Faults(p.faults) {
+		if p.faults++; f.Reason != Missing { // most messages have some of the columns
+			out.WriteString(prefix + "counted: " + string(f.Reason) + ", " + f.Detail + "\n")
+		}
+	}
+	return out.String()
+}
+
 // played returns the messages with what they became.
 func (e *example) played(d *Decoder) string {
 	var out strings.Builder
-	faults := 0
+	p := player{d: d}
 	for line := range strings.Lines(e.messages) {
 		if strings.HasPrefix(line, "→ ") {
 			continue
 		}
-		out.WriteString(line)
 		topic, payload, _ := strings.Cut(strings.TrimSpace(line), " ")
-		decode(d, topic, strings.Map(func(r rune) rune {
+		payload = strings.Map(func(r rune) rune {
 			if r >= '␀' && r < '␠' {
 				return r - '␀'
 			}
 			return r
-		}, payload))
-		for row := range strings.Lines(rows(d)) {
-			if _, why, refused := strings.Cut(row, " reason="); refused {
-				why, _, _ = strings.Cut(why, " payload=")
-				row = "refused: " + strings.Replace(why, " detail=", ", ", 1) + "\n"
-			}
-			out.WriteString("→ " + row)
-		}
-		for _, f := range d.Faults(faults) {
-			if faults++; f.Reason != Missing { // most messages have some of the columns
-				out.WriteString("→ counted: " + string(f.Reason) + ", " + f.Detail + "\n")
-			}
-		}
+		}, payload)
+		out.WriteString(line + p.play(topic, payload, "→ "))
 	}
 	return out.String()
 }
@@ -133,6 +140,17 @@ func TestTheExamplesOfTheManual(t *testing.T) {
 	}
 }
 
+func TestFurtherExamples(t *testing.T) {
+	const file = "testdata/examples.md"
+	list := examples(t, file)
+	for _, e := range list {
+		e.check(t, file, e.decoder(t))
+	}
+	if len(list) < 30 {
+		t.Errorf("%d examples", len(list))
+	}
+}
+
 // check plays the messages, and compares or rewrites what the document says.
 func (e *example) check(t *testing.T, file string, d *Decoder) {
 	t.Helper()
@@ -150,90 +168,5 @@ func (e *example) check(t *testing.T, file string, d *Decoder) {
 	}
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// devices returns the examples of docs/devices, by file. They have the form that public documentation of the devices shows, with other
-// names and values.
-func devices(t *testing.T) map[string][]example {
-	files, err := filepath.Glob(filepath.Join(repoRoot(t), "docs/devices/*.md"))
-	if err != nil || len(files) == 0 {
-		t.Fatal("no docs/devices", err)
-	}
-	out := map[string][]example{}
-	for _, f := range files {
-		out[f] = examples(t, f)
-	}
-	return out
-}
-
-func TestPayloadsOfDevices(t *testing.T) {
-	titles := map[string]bool{}
-	for file, list := range devices(t) {
-		for _, e := range list {
-			if titles[e.title] {
-				t.Errorf("%s: %s is there twice", file, e.title)
-			}
-			titles[e.title] = true
-			d := e.decoder(t)
-			e.compareStreams(t, d)
-			e.check(t, file, d)
-		}
-	}
-	if len(titles) < 100 {
-		t.Errorf("%d forms of payload", len(titles))
-	}
-}
-
-// Cut off anywhere, or with a wrong byte, a message still ends as readings or refusals.
-func TestPayloadsOfDevicesBroken(t *testing.T) {
-	for _, list := range devices(t) {
-		random := rand.New(rand.NewPCG(1, 2)) // the files come in any order
-		for _, e := range list {
-			topic, payload, _ := strings.Cut(strings.SplitN(e.messages, "\n", 2)[0], " ")
-			d := e.decoder(t)
-			for at := range len(payload) {
-				wrong := payload[:at] + string("{}[]\"',:=&\\ 0x\n"[random.IntN(15)]) + payload[at+1:]
-				for _, p := range []string{payload[:at], wrong} {
-					ok, bad := decode(d, topic, p)
-					n := 0
-					for _, b := range d.Take() {
-						n += b.Len
-					}
-					if n == 0 && !strings.Contains(e.mappings, "where:") || n != ok+bad {
-						t.Fatalf("%s: %d rows, %d readings and %d refused of %q", e.title, n, ok, bad, p)
-					}
-				}
-			}
-		}
-	}
-}
-
-// compareStreams holds the columns of the mappings against the declared ones.
-func (e *example) compareStreams(t *testing.T, d *Decoder) {
-	t.Helper()
-	declared := map[string]column.Kind{}
-	statements, errs := sql.ParseScript(e.streams)
-	for _, s := range statements {
-		if c, ok := s.(*sql.CreateStream); ok {
-			for _, col := range c.Columns {
-				declared[c.Name+"."+col.Name] = col.Type.Type.Kind
-			}
-		}
-	}
-	if len(errs) > 0 || len(declared) == 0 {
-		t.Fatalf("%s: %q declares no stream: %v", e.title, e.streams, errs)
-	}
-	for _, m := range d.maps {
-		for i := 0; m.schema != nil && i < len(m.schema.Fields); i++ {
-			f := m.schema.Fields[i]
-			got := f.Type.Kind
-			if got == column.TimestampNS {
-				got = column.Timestamp
-			}
-			if want := declared[m.schema.Name+"."+f.Name]; got != want {
-				t.Errorf("%s: %s.%s is %s, declared is %s", e.title, m.schema.Name, f.Name, got, want)
-			}
-		}
 	}
 }

@@ -155,4 +155,4 @@ func call(pos sql.Pos, name string, args ...expr.Expr) expr.Expr {
 }
 
 // numberGroupsHint is the hint for a window that begins and ends with a condition.
-const numberGroupsHint = "a sub-query that numbers the groups: see docs/cookbook.md, How do I group readings with the same state?"
+const numberGroupsHint = "a sub-query that numbers the groups: see the recipe deploy/cookbook/sequences/group-by-state"

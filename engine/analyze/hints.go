@@ -23,10 +23,10 @@ const (
 const (
 	slopeHint   = "regr_slope($1, unix_timestamp($time)), the slope per second"
 	changesHint = "a sub-query with NOT $1 <=> lag($1) $over AS changed, and count_if(changed): " +
-		"see docs/cookbook.md, When did a state change?"
+		"see the recipe deploy/cookbook/sequences/state-changes"
 )
 
-const gapfillHint = "a join with the minutes: see docs/cookbook.md, How do I get a row for minutes without readings?"
+const gapfillHint = "a join with the minutes: see the recipe deploy/cookbook/windows/fill-gaps"
 
 // foreignFunctions maps functions of other systems to what to write in Signalbox instead. $1, $2 and $3 are the
 // arguments of the call, $time is the event time, and $key is the column that identifies the device. $over is OVER

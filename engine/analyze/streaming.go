@@ -251,7 +251,7 @@ func (c *checker) streamJoin(n *plan.Join) error {
 	if c.q.Mode == plan.Complete || (c.q.Mode == plan.Update && !inner) {
 		instead := ""
 		if len(plan.Aggregates(n)) > 0 {
-			instead = "; for the latest value of the other stream see docs/cookbook.md: What did the other sensor say at that time?"
+			instead = "; for the latest value of the other stream see the recipe deploy/cookbook/latest/as-of-join"
 		}
 		return c.modeError(n, "a join of two streams is possible only in mode append, an INNER JOIN also in mode update%s", instead)
 	}

@@ -148,7 +148,7 @@ func (p *parser) tableSuffix(r *Table) Relation {
 	isAsOf := (t.is("VERSION") || t.is("TIMESTAMP")) && p.ahead(1).is("AS")
 	if t.is("FOR") || isAsOf {
 		p.unsupported(t.pos, "time travel", "a static table has one active version; for the value that another stream had "+
-			"at that time see docs/cookbook.md: What did the other sensor say at that time?")
+			"at that time see the recipe deploy/cookbook/latest/as-of-join")
 	}
 	r.Watermark, r.Dedup = p.streamClauses()
 	r.Alias = p.tableAlias()

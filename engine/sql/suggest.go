@@ -14,7 +14,7 @@ var suggestible = strings.Fields("SELECT FROM WHERE GROUP HAVING ORDER LIMIT OFF
 	" WITH VALUES LATERAL VIEW AND OR NOT LIKE IN IS NULL CASE WHEN THEN ELSE END AS ON BY" +
 	" DESC ASC NULLS FIRST LAST FILTER OVER ROWS RANGE")
 
-const groupByStateHint = "see docs/cookbook.md, How do I group readings with the same state?"
+const groupByStateHint = "see the recipe deploy/cookbook/sequences/group-by-state"
 
 // foreignKeywordHints maps keywords of other SQL systems to a hint on what to write instead.
 var foreignKeywordHints = map[string]string{
@@ -24,7 +24,7 @@ var foreignKeywordHints = map[string]string{
 	"TUMBLING": "write GROUP BY window(time, '1 minute')",
 	"HOPPING":  "write GROUP BY window(time, '10 minutes', '1 minute')",
 	"MATCH_RECOGNIZE": "row pattern matching is not supported; lag(x, n) OVER (PARTITION BY key ORDER BY time) " +
-		"gives each row the values before it: see docs/cookbook.md, How do I find three in a row?",
+		"gives each row the values before it: see the recipe deploy/cookbook/sequences/three-in-a-row",
 	"DURATION":     "write OVER (PARTITION BY key ORDER BY time RANGE BETWEEN INTERVAL 1 MINUTE PRECEDING AND CURRENT ROW)",
 	"SAMPLE":       "write GROUP BY window(time, '1 minute')",
 	"LATEST":       "write max_by(x, time) and GROUP BY key",
@@ -33,8 +33,8 @@ var foreignKeywordHints = map[string]string{
 	"STATE_WINDOW": groupByStateHint,
 	"COUNT_WINDOW": groupByStateHint,
 	"QUANTILE":     "write percentile_approx(x, 0.9)",
-	"ASOF":         "see docs/cookbook.md, What did the other sensor say at that time?",
-	"FILL":         "see docs/cookbook.md, How do I get a row for minutes without readings?",
+	"ASOF":         "see the recipe deploy/cookbook/latest/as-of-join",
+	"FILL":         "see the recipe deploy/cookbook/windows/fill-gaps",
 }
 
 // suggest returns a hint for a syntax error at the current token, or "". expected is what the parser expected there. It

@@ -19,6 +19,7 @@ import (
 	"signalbox/cmd/signalbox/discover/internal/vocab"
 	"signalbox/core"
 	"signalbox/core/catalog"
+	"signalbox/deploy/dev/cookbook"
 	"signalbox/deploy/dev/sample"
 	"signalbox/deploy/dev/suite"
 	"signalbox/edge"
@@ -201,42 +202,21 @@ func cells(b *column.Batch) (rows [][]string) {
 	return rows
 }
 
-// documented are the messages of docs/devices, by the title of each device.
+// documented are the messages of deploy/devices, by the title of each device.
 func documented(t *testing.T) (titles []string, messages map[string][]recording.Message) {
 	t.Helper()
-	files, err := filepath.Glob("../../../docs/devices/*.md")
-	if err != nil || len(files) == 0 {
-		t.Fatal("no docs/devices", err)
-	}
+	at := time.Date(2026, 1, 1, 6, 0, 8, 0, time.UTC)
 	messages = map[string][]recording.Message{}
-	for _, file := range files {
-		page, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, part := range strings.Split(string(page), "\n## ")[1:] {
-			title, rest, _ := strings.Cut(part, "\n")
-			blocks := strings.Split(rest, "```")
-			titles = append(titles, title)
-			for line := range strings.Lines(blocks[len(blocks)-2]) {
-				topic, payload, _ := strings.Cut(strings.TrimSpace(line), " ")
-				if topic == "" || topic == "→" {
-					continue
-				}
-				payload = strings.Map(func(r rune) rune { // pictures of control characters
-					if r >= '␀' && r < '␠' {
-						return r - '␀'
-					}
-					return r
-				}, payload)
-				messages[title] = append(messages[title], recording.Message{Topic: topic, Payload: []byte(payload), At: time.Date(2026, 1, 1, 6, 0, 8, 0, time.UTC)})
-			}
+	for _, d := range cookbook.Devices(t) {
+		titles = append(titles, d.Title)
+		for _, m := range d.Messages {
+			messages[d.Title] = append(messages[d.Title], recording.Message{Topic: m.Topic, Payload: []byte(m.Payload), At: at})
 		}
 	}
 	return titles, messages
 }
 
-// The messages of the devices in the manual lose nothing either, except those in a form that no mapping reads.
+// The messages of the device examples lose nothing either, except those in a form that no mapping reads.
 func TestDevicesOfTheManual(t *testing.T) {
 	titles, messages := documented(t)
 	for _, title := range titles {

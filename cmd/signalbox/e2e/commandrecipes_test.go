@@ -10,12 +10,12 @@ import (
 
 	paho "github.com/eclipse/paho.mqtt.golang"
 
+	"signalbox/deploy/dev/cookbook"
 	"signalbox/deploy/dev/suite"
 )
 
-// startSwitching runs a recipe of docs/cookbook/commands.md. gets waits until the machines have had exactly some commands.
+// startSwitching runs a recipe of deploy/cookbook/commands. gets waits until the machines have had exactly some commands.
 func startSwitching(t *testing.T, recipe map[string]string) (p *plant, gets func(want string)) {
-	recipe["core.yaml"] = blocksOf(t, "cookbook/commands", "Commands")["core.yaml"]
 	p = startPlant(t, recipe)
 
 	var mu sync.Mutex
@@ -42,7 +42,7 @@ func startSwitching(t *testing.T, recipe map[string]string) (p *plant, gets func
 func TestASwitchOnADashboardCommandsADevice(t *testing.T) {
 	suite.Part(t, "browser")
 	t.Parallel()
-	p, gets := startSwitching(t, blocksOf(t, "cookbook/commands", "from a dashboard"))
+	p, gets := startSwitching(t, cookbook.Files(t, "commands/switch-from-a-dashboard"))
 	p.report(t, "saw", `state="stop"`, time.Now())
 
 	b := openBrowser(t, p.url(0))
@@ -66,17 +66,17 @@ func TestASwitchOnADashboardCommandsADevice(t *testing.T) {
 func TestAWeeklyScheduleSwitchesASilentDevice(t *testing.T) {
 	suite.Part(t, "mqtt")
 	t.Parallel()
-	recipe := blocksOf(t, "cookbook/commands", "weekly schedule")
-	recipe["sql"] = strings.ReplaceAll(recipe["sql"], "'HH:mm'", "'HH:mm:ss'") // so that a period can be short
-	recipe["sql"] = strings.ReplaceAll(recipe["sql"], ", 5, '0')", ", 8, '0')")
-	recipe["csv schedule"] = "machine_id,day,on_at,off_at\nsaw,Mon,0:00:00,0:00:00\n"
+	recipe := cookbook.Files(t, "commands/weekly-schedule")
+	recipe["pipeline.sql"] = strings.ReplaceAll(recipe["pipeline.sql"], "'HH:mm'", "'HH:mm:ss'") // so that a period can be short
+	recipe["pipeline.sql"] = strings.ReplaceAll(recipe["pipeline.sql"], ", 5, '0')", ", 8, '0')")
+	recipe["schedule.csv"] = "machine_id,day,on_at,off_at\nsaw,Mon,0:00:00,0:00:00\n"
 
 	// In this zone, the period does not cross midnight, and it is later than 1:00.
 	zone := "Europe/Vienna"
 	if hour := time.Now().UTC().Hour(); hour >= 20 || hour < 1 {
 		zone = "America/Chicago"
 	}
-	recipe["sql"] = strings.ReplaceAll(recipe["sql"], "Europe/Vienna", zone)
+	recipe["pipeline.sql"] = strings.ReplaceAll(recipe["pipeline.sql"], "Europe/Vienna", zone)
 	place, err := time.LoadLocation(zone)
 	if err != nil {
 		t.Fatal(err)

@@ -2,9 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"signalbox/deploy/dev/cookbook"
 	"signalbox/deploy/dev/suite"
 )
 
@@ -45,19 +43,12 @@ const typesPage = `page:
 // 06:00, for a second at noon, and from 18:00.
 func openPlant(t *testing.T, day time.Time) *browser {
 	t.Helper()
-	recipes, err := os.ReadFile(filepath.Join(repository(t), "docs", "cookbook", "dashboards.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	c := startCluster(t, 1, "")
 	files := []string{c.write("types.yaml", typesPage), c.write("wide.csv", "a,b,c,d,e,f,g,h\n1,2,3,4,5,6,7,8\n"),
 		c.write("schema.sql", `CREATE TABLE wide (a INT, b INT, c INT, d INT, e INT, f INT, g INT, h INT);
 		CREATE STREAM machine (time TIMESTAMP, machine_id STRING, state STRING, power DOUBLE)
 		OPTIONS (key 'machine_id');`)}
-	for i, block := range regexp.MustCompile("(?s)```(sql|yaml)\n(.*?)```").FindAllStringSubmatch(string(recipes), -1) {
-		files = append(files, c.write(fmt.Sprintf("recipe%d.%s", i, block[1]), block[2]))
-	}
-	c.apply(files...)
+	c.apply(append(files, cookbook.Path(t, "dashboards/downtime"), cookbook.Path(t, "dashboards/coarser-table"))...)
 	rows := "time,machine_id,state,power\n"
 	for _, reading := range []string{"-6h mill,stop,2", "-6h saw,stop,0", "6h saw,run,5", "12h saw,stop,0",
 		"12h1s saw,run,8", "18h saw,stop,0", "30h saw,run,9"} {

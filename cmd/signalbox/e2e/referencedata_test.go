@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,49 +15,27 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	devservices "signalbox/deploy/dev"
+	"signalbox/deploy/dev/cookbook"
 	"signalbox/deploy/dev/suite"
 )
 
 // trickyText must stay text in the page, in queries and in exports.
 var trickyText = []string{"<b>", "'", "=1+1"}
 
-// plant runs a recipe of docs/cookbook/reference-data.md, with an agent and a broker.
+// plant runs a recipe of the cookbook, with an agent and a broker.
 type plant struct {
 	*cluster
 	devices paho.Client
 }
 
-// recipeBlocks returns the code blocks under the heading that has a word, by their language or "core.yaml".
-func recipeBlocks(t *testing.T, word string) map[string]string {
-	return blocksOf(t, "cookbook/reference-data", word)
-}
-
-// blocksOf is recipeBlocks for any guide.
-func blocksOf(t *testing.T, guide, word string) map[string]string {
-	blocks := map[string]string{}
-	for section := range strings.SplitSeq(readGuide(t, guide), "\n## ") {
-		if heading, _, _ := strings.Cut(section, "\n"); !strings.Contains(heading, word) {
-			continue
-		}
-		for _, m := range guideExample.FindAllStringSubmatch(section, -1) {
-			if strings.HasPrefix(m[2], "# core.yaml") {
-				m[1] = "core.yaml"
-			}
-			blocks[m[1]] = m[2]
-		}
-	}
-	return blocks
-}
-
+// startPlant takes the texts of a recipe's files, by their names.
 func startPlant(t *testing.T, recipe map[string]string) *plant {
 	broker := devservices.Mosquitto(t)
 	p := &plant{cluster: startCluster(t, 1, strings.ReplaceAll(recipe["core.yaml"], "tcp://broker:1883", broker.URL))}
-	stream := regexp.MustCompile(`CREATE STREAM machine .*`).FindString(readGuide(t, "cookbook"))
-	args := []string{"apply", "--core", p.url(0), p.write("recipe.sql", stream+recipe["sql"]),
-		p.write("page.yaml", recipe["yaml"])}
-	for kind, rows := range recipe {
-		if table, isCSV := strings.CutPrefix(kind, "csv "); isCSV {
-			args = append(args, p.write(table+".csv", rows))
+	args := []string{"apply", "--core", p.url(0), cookbook.Path(t, "schema.sql")}
+	for name, text := range recipe {
+		if name != "core.yaml" && filepath.Ext(name) != ".pgsql" {
+			args = append(args, p.write(name, text))
 		}
 	}
 	if out := mustRun(t, "signalbox", args...); strings.Contains(strings.ToLower(out), "warning") {
@@ -100,8 +79,8 @@ func TestProductionAgainstOrdersInPostgres(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	recipe := recipeBlocks(t, "production")
-	change(recipe["pgsql"])
+	recipe := cookbook.Files(t, "reference-data/orders-from-postgres")
+	change(recipe["erp.pgsql"])
 	recipe["core.yaml"] = regexp.MustCompile(`postgres://\S+`).ReplaceAllString(recipe["core.yaml"], server.URL)
 	p := startPlant(t, recipe)
 	p.prints(t, "saw,A-17,Shelf,500", "query", "--format", "csv", "SELECT * FROM orders")
@@ -137,7 +116,7 @@ func (b *browser) fill(t *testing.T, name, value string) {
 func TestDowntimeByTheReasonsThatOperatorsChose(t *testing.T) {
 	suite.Part(t, "browser")
 	t.Parallel()
-	p := startPlant(t, recipeBlocks(t, "downtime"))
+	p := startPlant(t, cookbook.Files(t, "reference-data/downtime-by-reason"))
 	begin := time.Now().Truncate(time.Second).Add(-10*time.Hour + 123456*time.Microsecond)
 	for i := range 4 { // stops of 10, 20, 30 and 40 minutes
 		stop := begin.Add(time.Duration(i) * time.Hour)

@@ -35,7 +35,7 @@ type ride struct {
 func (r ride) due(call int) int { return r.hour*3600 + call*r.leg }
 
 // recipe has a bus for each delay. Buses report every second, or else only at stops.
-func (r ride) recipe(t *testing.T, heading string, everySecond bool, delays ...int) *recipe {
+func (r ride) recipe(t *testing.T, name string, everySecond bool, delays ...int) *recipe {
 	stops, times := "stop_id,stop_name,stop_lat,stop_lon\n", "trip_id,arrival_time,stop_id,stop_sequence\n"
 	for id, at := range streetStops {
 		lat, lon := degrees(at[0], at[1])
@@ -72,8 +72,8 @@ func (r ride) recipe(t *testing.T, heading string, everySecond bool, delays ...i
 	}
 	slices.SortFunc(readings, func(a, b string) int { return strings.Compare(a[len(a)-11:], b[len(b)-11:]) })
 	return &recipe{
-		schema: transitSQL(t, "# Transit") + transitSQL(t, "## When does a bus arrive"),
-		query:  transitSQL(t, heading), readings: strings.Join(readings, ""),
+		schema: transitSQL(t, "gtfs/schema.sql") + transitSQL(t, "arrivals/query.sql"),
+		query:  transitSQL(t, name+"/query.sql"), readings: strings.Join(readings, ""),
 		tables: map[string]string{
 			"stops":      file(t, "stops.csv", []byte(stops)),
 			"stop_times": file(t, "stop_times.csv", []byte(times)),
@@ -126,7 +126,7 @@ func TestTheDelayRecipeFindsEachCall(t *testing.T) {
 	} {
 		for _, everySecond := range []bool{false, true} {
 			t.Run(fmt.Sprint(r.name, "/", everySecond), func(t *testing.T) {
-				x := r.recipe(t, "## How late", everySecond, delays...)
+				x := r.recipe(t, "delays", everySecond, delays...)
 				for _, table := range []string{x.replay(x.readings, 50), x.live(t, rand.New(rand.NewSource(1)), false)} {
 					for bus, delay := range delays {
 						if got, want := minutesAtStops(table, bus, 3), r.wantDelays(delay); !slices.Equal(got, want) {
@@ -140,7 +140,7 @@ func TestTheDelayRecipeFindsEachCall(t *testing.T) {
 }
 
 func TestTheHeadwayRecipeComparesTheSameCall(t *testing.T) {
-	x := ride{stops: "T A B a T", hour: 9, leg: 120}.recipe(t, "## How long are the gaps", true, 0, 300)
+	x := ride{stops: "T A B a T", hour: 9, leg: 120}.recipe(t, "headways", true, 0, 300)
 	table := x.live(t, rand.New(rand.NewSource(1)), false)
 	for bus, want := range []string{"T NULL, A NULL, B NULL, a NULL, T NULL", "T 5, A 5, B 5, a 5, T 5"} {
 		if got := strings.Join(minutesAtStops(table, bus, 2), ", "); got != want {

@@ -2,22 +2,22 @@ package replay
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"math"
 	"math/rand"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"signalbox/core"
 	"signalbox/core/output"
+	"signalbox/deploy/dev/cookbook"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
@@ -27,123 +27,65 @@ import (
 	"signalbox/sinks/sqlite"
 )
 
-var update = flag.Bool("update", false, "write answers and list of questions into docs/cookbook.md; read the difference before you commit it")
+var update = flag.Bool("update", false, "rewrite the .expected files in deploy/cookbook; read the difference before you commit it")
 
-const cookbook = "../../../docs/cookbook.md"
-
-// recipe is one question of the cookbook.
+// recipe is a query or a set of alert rules, with its input.
 type recipe struct {
 	question, schema, readings, query, rules string
-	tables                                   map[string]string // rows of static tables, as CSV
+	queryFile                                string            // the name that errors show; query.sql if empty
+	tables                                   map[string]string // the files with the rows of static tables
 }
 
-// part is a heading or a block of the page.
-var part = regexp.MustCompile("(?ms)^##? ([^\n]+)$|^```([^\n]*)\n(.*?)^```$")
+func queryRecipe(q cookbook.Query) recipe {
+	question, _ := cookbook.Split(q.Text)
+	return recipe{
+		question: question, schema: q.Schema, readings: q.Input, query: q.Text,
+		queryFile: filepath.Base(q.Path), tables: q.Tables,
+	}
+}
 
-// topics are the pages in docs/cookbook, in the order of the index.
-var topics = []string{"latest", "windows", "sequences", "joins", "transit", "anomalies", "invalid", "alerts", "reports",
-	"dashboards", "reference-data", "commands"}
+// alertRecipe has the tables that the rules read as its query.
+func alertRecipe(t *testing.T, files map[string]string) recipe {
+	question, _ := cookbook.Split(files["rules.yaml"])
+	return recipe{
+		question: question, schema: cookbook.Read(t, cookbook.Path(t, "schema.sql")),
+		readings: files["input.lp"], query: files["pipeline.sql"], rules: files["rules.yaml"],
+	}
+}
 
-// Every question of the cookbook has the answer that is written there, and a line in the index.
+// Every recipe has the output that its .expected file shows.
 func TestCookbook(t *testing.T) {
-	checkPage(t, cookbook, func(index string) string {
-		schema := regexp.MustCompile("(?s)```sql\n(.*?)```").FindStringSubmatch(index)[1]
-		var questions strings.Builder
-		for _, topic := range topics {
-			link := "cookbook/" + topic + ".md"
-			checkPage(t, filepath.Join(filepath.Dir(cookbook), link), func(page string) string {
-				return answerRecipes(t, page, schema, link, &questions)
-			})
-		}
-		list := regexp.MustCompile(`(?s)(<!-- questions -->\n).*(\n<!-- end of questions -->)`)
-		return list.ReplaceAllString(index, "${1}"+questions.String()+"${2}")
-	})
-}
-
-func checkPage(t *testing.T, path string, regenerate func(string) string) {
-	page, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := regenerate(string(page)); *update {
-		err = os.WriteFile(path, []byte(got), 0o644)
-	} else if got != string(page) {
-		err = fmt.Errorf("%s is out of date; run this test with -update", path)
-	}
-	if err != nil {
-		t.Error(err)
-	}
-}
-
-// answerRecipes runs a page. Its recipes share the tables above the first one, and earlier blocks marked "sql shared".
-func answerRecipes(t *testing.T, page, schema, link string, questions *strings.Builder) string {
-	shared := map[string]string{}
-	r := recipe{tables: shared}
-	return part.ReplaceAllStringFunc(page, func(s string) string {
-		m := part.FindStringSubmatch(s)
-		kind, name, _ := strings.Cut(m[2], " ")
-		switch {
-		case strings.HasPrefix(s, "# "):
-			fmt.Fprintf(questions, "\n## %s\n\n", m[1])
-		case strings.HasPrefix(s, "## "):
-			fmt.Fprintf(questions, "- [%s](%s#%s)\n", m[1], link, anchor(m[1]))
-			r = recipe{question: m[1], schema: schema, tables: maps.Clone(shared)}
-		case kind == "sql":
-			r.query = m[3]
-			if name == "shared" {
-				schema += m[3]
+	unchecked := cookbook.Glob(t, "*/*/*.expected")
+	check := func(path, got string) {
+		unchecked = slices.DeleteFunc(unchecked, func(other string) bool { return other == path })
+		if *update {
+			if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
+				t.Fatal(err)
 			}
-		case kind == "yaml":
-			r.rules = m[3]
-		case kind == "lp":
-			r.readings = m[3]
-		case kind == "csv", kind == "geojson":
-			r.tables[name] = file(t, name+"."+kind, []byte(m[3]))
-		case kind == "" && r.question != "":
-			answer := r.answer(t)
-			if answer != m[3] && !*update {
-				t.Errorf("%s\ngot\n%swant\n%s", r.question, answer, m[3])
-			}
-			return "```\n" + answer + "```"
+		} else if want := cookbook.Read(t, path); got != want {
+			t.Errorf("%s is out of date; run this test with -update\ngot\n%swant\n%s", path, got, want)
 		}
-		return s
-	})
-}
+	}
 
-// Errors name questions of the cookbook that are there.
-func TestErrorsNameQuestions(t *testing.T) {
-	page, err := os.ReadFile(cookbook)
-	if err != nil {
-		t.Fatal(err)
+	for _, q := range cookbook.Queries(t) {
+		r := queryRecipe(q)
+		check(q.Expected, r.answer(t))
 	}
-	files, _ := filepath.Glob("../../../engine/*/*.go")
-	named := 0
-	for _, f := range files {
-		text, err := os.ReadFile(f)
-		if err != nil {
-			t.Fatal(err)
+	for _, dir := range cookbook.Glob(t, "alerts/*") {
+		files := cookbook.Files(t, "alerts/"+filepath.Base(dir))
+		r, expected := alertRecipe(t, files), "rules.expected"
+		if files["query.sql"] != "" {
+			expected = "query.expected"
 		}
-		for _, m := range regexp.MustCompile(`docs/cookbook\.md[,:] ([^"]*\?)`).FindAllStringSubmatch(string(text), -1) {
-			if named++; !strings.Contains(string(page), "- ["+m[1]+"](") {
-				t.Errorf("%s: the cookbook does not ask %q", f, m[1])
-			}
-		}
+		check(filepath.Join(dir, expected), r.alerts(t, files["query.sql"]))
 	}
-	if named < 4 {
-		t.Errorf("%d questions are named", named)
+	if len(unchecked) > 0 {
+		t.Errorf("no recipe gives %q", unchecked)
 	}
-}
-
-// anchor is GitHub's name of a heading.
-func anchor(heading string) string {
-	return strings.ReplaceAll(regexp.MustCompile(`[^\w -]`).ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
 
 // answer is what the terminal shows. Readings that arrive in another order, and a core node, must say the same while none is late.
 func (r *recipe) answer(t *testing.T) string {
-	if r.rules != "" {
-		return r.alerts(t)
-	}
 	shown := r.replay(r.readings, 1)
 	if strings.Contains(shown, " late: ") || strings.Contains(shown, " rejected: ") {
 		return shown
@@ -163,7 +105,8 @@ func sorted(s string) []string { return slices.Sorted(strings.Lines(s)) }
 
 func (r *recipe) options(readings string, batchRows int) Options {
 	return Options{
-		Schema: []File{{Name: "schema.sql", Text: r.schema}}, Query: File{Name: "query.sql", Text: r.query}, Tables: r.tables,
+		Schema: []File{{Name: "schema.sql", Text: r.schema}}, Tables: r.tables,
+		Query:  File{Name: cmp.Or(r.queryFile, "query.sql"), Text: r.query},
 		Inputs: []string{"-"}, Stdin: strings.NewReader(readings), Unit: "s", Format: "table", BatchRows: batchRows,
 	}
 }
@@ -270,8 +213,9 @@ func (r *run) entry(t *testing.T, now, sent int64, batches ...engine.StreamBatch
 	return out
 }
 
-// alerts runs the rules as a core node does, with an entry every second, and lists how alerts change.
-func (r *recipe) alerts(t *testing.T) string {
+// alerts runs the rules as a core node does, with an entry every second, and lists how alerts change. Given a query
+// about past alerts, it returns the rows of that query instead.
+func (r *recipe) alerts(t *testing.T, query string) string {
 	var out strings.Builder
 	node := &run{opt: r.options(r.readings, 1), stderr: &out}
 	db, err := sqlite.Open(sqlite.Options{Path: filepath.Join(t.TempDir(), "results.db")})
@@ -282,10 +226,6 @@ func (r *recipe) alerts(t *testing.T) string {
 	opt := engine.DefaultOptions()
 	opt.PastAlerts = db.AlertHistory
 	node.eng = engine.New(opt)
-	asks := strings.HasPrefix(r.query, "SELECT") // about the alerts, once they have happened
-	if asks {
-		node.opt.Query.Text = ""
-	}
 	var all []alert.Transition
 	change := ddl.Change{SQL: []File{{Name: "schema.sql", Text: r.schema}, node.opt.Query}, Rules: []File{{Name: "rules.yaml", Text: r.rules}}}
 	if err := commit(node.eng, change); err != nil {
@@ -307,13 +247,13 @@ func (r *recipe) alerts(t *testing.T) string {
 			all = append(all, a)
 		}
 	}
-	if !asks {
+	if query == "" {
 		return out.String()
 	}
 	if err := db.Write(t.Context(), []sinks.Batch{{Index: 1, Alerts: all}}, 1); err != nil {
 		t.Fatal(err)
 	}
-	rows, err := node.eng.Query(r.query)
+	rows, err := node.eng.Query(query)
 	if err != nil {
 		t.Fatal(err)
 	}

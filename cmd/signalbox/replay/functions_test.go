@@ -3,15 +3,14 @@ package replay
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"math/rand"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/cookbook"
 	"signalbox/engine/agg"
 	"signalbox/engine/analyze"
 	"signalbox/engine/plan"
@@ -62,38 +61,11 @@ func TestFunctionsInPlaceOfExpressions(t *testing.T) {
 }
 
 func queryRecipes(t *testing.T) (all []recipe) {
-	read := func(path string) string {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(text)
+	for _, q := range cookbook.Queries(t) {
+		all = append(all, queryRecipe(q))
 	}
-
-	for _, topic := range topics {
-		schema := regexp.MustCompile("(?s)```sql\n(.*?)```").FindStringSubmatch(read(cookbook))[1]
-		shared := map[string]string{}
-		r := recipe{tables: shared}
-		for _, m := range part.FindAllStringSubmatch(read(filepath.Join(filepath.Dir(cookbook), "cookbook", topic+".md")), -1) {
-			switch kind, name, _ := strings.Cut(m[2], " "); {
-			case strings.HasPrefix(m[0], "#"):
-				r = recipe{question: m[1], schema: schema, tables: r.tables}
-				if strings.HasPrefix(m[0], "## ") {
-					r.tables = maps.Clone(shared)
-				}
-			case kind == "sql":
-				r.query = m[3]
-				if name == "shared" {
-					schema += m[3]
-				}
-			case kind == "lp":
-				r.readings = m[3]
-			case kind == "csv", kind == "geojson":
-				r.tables[name] = file(t, name+"."+kind, []byte(m[3]))
-			case kind == "" && r.query != "":
-				all = append(all, r)
-			}
-		}
+	for _, path := range cookbook.Glob(t, "alerts/*/pipeline.sql") {
+		all = append(all, alertRecipe(t, cookbook.Files(t, "alerts/"+filepath.Base(filepath.Dir(path)))))
 	}
 	return all
 }

@@ -4,25 +4,20 @@ import (
 	"fmt"
 	"maps"
 	"math/rand"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"signalbox/core"
 	"signalbox/core/catalog"
+	"signalbox/deploy/dev/cookbook"
 	"signalbox/engine"
 )
 
-// transitSQL returns the first block of SQL after a heading of the transit page.
-func transitSQL(t *testing.T, heading string) string {
-	page, err := os.ReadFile("../../../docs/cookbook/transit.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	block := regexp.MustCompile("(?s)" + regexp.QuoteMeta(heading) + ".*?```sql[^\n]*\n(.*?)```")
-	return block.FindStringSubmatch(string(page))[1]
+// transitSQL returns the SQL of a file in deploy/cookbook/transit, without its explanation.
+func transitSQL(t *testing.T, name string) string {
+	_, body := cookbook.Split(cookbook.Read(t, cookbook.Path(t, "transit/"+name)))
+	return body
 }
 
 // network returns the stops of each line, in both directions. Every stop is on a line, and lines cross nearby ones.
@@ -80,12 +75,12 @@ func TestTheRouteRecipeSearchesACity(t *testing.T) {
 		}
 	}
 	e := engine.New(core.EngineOptions())
-	p, err := catalog.Plan(e, []catalog.File{catalog.Text("schema.sql", transitSQL(t, "# Transit")),
+	p, err := catalog.Plan(e, []catalog.File{catalog.Text("schema.sql", transitSQL(t, "gtfs/schema.sql")),
 		catalog.Text("stops.txt", stopsFile.String()), catalog.Text("stop_times.txt", timesFile.String())})
 	if err != nil || p.Commit() != nil {
 		t.Fatal(err)
 	}
-	query := transitSQL(t, "## Which stops can I reach with one change?")
+	query := transitSQL(t, "one-change/query.sql")
 	rows, err := e.Query(strings.NewReplacer("Harbour", "s0", "r.changes < 1", "r.changes < 3").Replace(query))
 	if err != nil {
 		t.Fatal(err)

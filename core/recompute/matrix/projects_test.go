@@ -1,7 +1,6 @@
 package matrix
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -14,6 +13,7 @@ import (
 
 	"signalbox/core"
 	"signalbox/core/catalog"
+	"signalbox/deploy/dev/cookbook"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -25,7 +25,7 @@ const root = "../../../"
 
 var onlyTables = flag.String("tables", "", "run only the tables that match this regular expression, and their inputs")
 
-// project is what one node runs: a page of the cookbook, or an example.
+// project is what one node runs: a topic of the cookbook, or an example.
 type project struct {
 	name   string
 	schema string            // streams, without late_data, and static tables
@@ -76,10 +76,10 @@ func must[T any](value T, err error) T {
 func read(path string) string { return string(must(os.ReadFile(path))) }
 
 func loadProjects(t *testing.T) (all []*project) {
-	for _, page := range must(filepath.Glob(root + "docs/cookbook/*.md")) {
-		// These need a source or people who edit rows; testdata/changing stands in for them.
-		if !slices.Contains([]string{"reference-data.md", "commands.md"}, filepath.Base(page)) {
-			all = append(all, readPage(t, page))
+	for _, path := range cookbook.Glob(t, "*") {
+		// Reference data and commands need a source or people who edit rows; testdata/changing stands in for them.
+		if topic := filepath.Base(path); !slices.Contains([]string{"schema.sql", "reference-data", "commands"}, topic) {
+			all = append(all, readTopic(t, topic))
 		}
 	}
 	for _, dir := range append(must(filepath.Glob(root+"deploy/*")), "testdata", "testdata/changing") {
@@ -100,21 +100,19 @@ func loadProjects(t *testing.T) (all []*project) {
 }
 
 var (
-	headingOrBlock = regexp.MustCompile("(?ms)^## ([^\n]+)$|^```(\\w*) ?([^\n]*)\n(.*?)^```$")
-	word           = regexp.MustCompile(`[a-z0-9]+`)
-	fillers        = strings.Fields("a an and are at did do does how i in is it of the to was what when which")
-	createKind     = regexp.MustCompile(`(?ms)^CREATE (?:STREAM|TABLE|FUNCTION|VIEW) .*?;`)
+	word       = regexp.MustCompile(`[a-z0-9]+`)
+	fillers    = strings.Fields("a an and are at did do does how i in is it of the to was what when which")
+	createKind = regexp.MustCompile(`(?ms)^CREATE (?:STREAM|TABLE|FUNCTION|VIEW) .*?;`)
 )
 
-func readPage(t *testing.T, path string) *project {
-	p := &project{name: strings.TrimSuffix(filepath.Base(path), ".md"), rows: map[string]string{}}
-	question := ""
-	for _, m := range headingOrBlock.FindAllStringSubmatch(read(root+"docs/cookbook.md")+read(path), -1) {
-		switch question = cmp.Or(m[1], question); m[2] {
-		case "sql":
-			p.addScript(t, m[4], nameOf(question))
-		case "csv", "geojson":
-			p.rows[m[3]+"."+m[2]] = m[4]
+func readTopic(t *testing.T, topic string) *project {
+	p := &project{name: topic, rows: map[string]string{}}
+	for _, path := range append(cookbook.Glob(t, "schema.sql"), cookbook.Glob(t, topic+"/*/*")...) {
+		if filepath.Ext(path) == ".sql" {
+			question, script := cookbook.Split(read(path))
+			p.addScript(t, script, nameOf(question))
+		} else if catalog.IsRows(path) {
+			p.rows[filepath.Base(path)] = read(path)
 		}
 	}
 	p.rows["price.csv"] = prices

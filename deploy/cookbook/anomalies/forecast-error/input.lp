@@ -1,0 +1,16 @@
+bus,bus_id=b1 passengers=10 1800000000
+bus,bus_id=b1 passengers=40 1800021600
+bus,bus_id=b1 passengers=22 1800043200
+bus,bus_id=b1 passengers=8 1800064800
+bus,bus_id=b1 passengers=14 1800086400
+bus,bus_id=b1 passengers=36 1800108000
+bus,bus_id=b1 passengers=26 1800129600
+bus,bus_id=b1 passengers=6 1800151200
+bus,bus_id=b1 passengers=9 1800172800
+bus,bus_id=b1 passengers=41 1800194400
+bus,bus_id=b1 passengers=21 1800216000
+bus,bus_id=b1 passengers=9 1800237600
+bus,bus_id=b1 passengers=13 1800259200
+bus,bus_id=b1 passengers=37 1800280800
+bus,bus_id=b1 passengers=25 1800302400
+bus,bus_id=b1 passengers=6 1800324000

@@ -1,0 +1,10 @@
+bus,bus_id=b1 passengers=10 1800000000
+bus,bus_id=b1 passengers=38 1800021600
+bus,bus_id=b1 passengers=23 1800043200
+bus,bus_id=b1 passengers=8 1800064800
+bus,bus_id=b1 passengers=11 1800086400
+bus,bus_id=b1 passengers=40 1800108000
+bus,bus_id=b1 passengers=25 1800129600
+bus,bus_id=b1 passengers=10 1800151200
+bus,bus_id=b1 passengers=11 1800172800
+bus,bus_id=b1 passengers=42 1800194400

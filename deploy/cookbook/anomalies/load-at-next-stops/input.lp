@@ -1,0 +1,9 @@
+call,bus_id=679,line=61,stop=1020201 boarded=0,alighted=13,passengers=1 1698155286
+call,bus_id=679,line=61,stop=1020122 boarded=15,alighted=0,passengers=16 1698155401
+call,bus_id=679,line=61,stop=1020201 boarded=0,alighted=14,passengers=0 1698241686
+call,bus_id=679,line=61,stop=1020122 boarded=20,alighted=0,passengers=20 1698241801
+call,bus_id=679,line=61,stop=1020201 boarded=0,alighted=12,passengers=2 1698328086
+call,bus_id=679,line=61,stop=1020122 boarded=18,alighted=0,passengers=20 1698328201
+call,bus_id=679,line=61,stop=1020201 boarded=1,alighted=10,passengers=3 1698414486
+call,bus_id=679,line=61,stop=1020122 boarded=11,alighted=1,passengers=13 1698414601
+call,bus_id=679,line=61,stop=1020106 passengers=15 1698587221

@@ -1,0 +1,9 @@
+bus,line=550 passengers=41 1800000300
+bus,line=550 passengers=12 1800043500
+bus,line=550 passengers=44 1800605100
+bus,line=550 passengers=10 1800648300
+bus,line=550 passengers=39 1801209900
+bus,line=550 passengers=42 1801814700
+bus,line=550 passengers=45 1802419500
+bus,line=550 passengers=40 1803024300
+bus,line=550 passengers=12 1803629100

@@ -1,0 +1,4 @@
+bus,bus_id=b1 speed=20 1800000000
+bus,bus_id=b1 speed=40 1800000100
+bus,bus_id=b1 speed=40 1800000101
+bus,bus_id=b1 speed=30 1800000030

@@ -1,0 +1,2 @@
+machine,machine_id=m1 power=1000 1800000000
+machine,machine_id=m1 power=2000 1800005000

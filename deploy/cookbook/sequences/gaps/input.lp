@@ -1,0 +1,3 @@
+bus,bus_id=b1 speed=30 1800000000
+bus,bus_id=b1 speed=30 1800000060
+bus,bus_id=b1 speed=30 1800000600

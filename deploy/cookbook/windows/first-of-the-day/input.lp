@@ -1,0 +1,3 @@
+bus,bus_id=b1 km=1200.5 1800000000
+bus,bus_id=b1 km=1230 1800020000
+bus,bus_id=b1 km=1231 1800060000

@@ -1,0 +1,3 @@
+bus,bus_id=b1 speed=20 1800000000
+bus,bus_id=b1 speed=40 1800000030
+bus,bus_id=b1 speed=50 1800000060

@@ -1,0 +1,2 @@
+bus,bus_id=b1 speed=30 1800000000
+bus,bus_id=b2 speed=70 1800000010

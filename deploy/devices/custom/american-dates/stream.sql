@@ -1,0 +1,1 @@
+CREATE STREAM hvac (time TIMESTAMP, celsius DOUBLE);

@@ -1,0 +1,1 @@
+CREATE STREAM hub (time TIMESTAMP, device STRING, properties STRING, celsius DOUBLE) OPTIONS (key 'device');

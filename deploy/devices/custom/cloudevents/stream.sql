@@ -1,0 +1,1 @@
+CREATE STREAM events (time TIMESTAMP, source STRING, kind STRING, level DOUBLE);

@@ -1,0 +1,1 @@
+CREATE STREAM file (time TIMESTAMP, channel1 DOUBLE, note STRING);

@@ -1,0 +1,1 @@
+CREATE STREAM c8y (time TIMESTAMP, celsius DOUBLE);

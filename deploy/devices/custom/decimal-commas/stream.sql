@@ -1,0 +1,1 @@
+CREATE STREAM freezer (time TIMESTAMP, logger STRING, celsius DOUBLE, door STRING) OPTIONS (key 'logger');

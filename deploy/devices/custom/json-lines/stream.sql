@@ -1,0 +1,1 @@
+CREATE STREAM batch (time TIMESTAMP, pulses BIGINT);

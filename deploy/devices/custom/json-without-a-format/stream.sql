@@ -1,0 +1,1 @@
+CREATE STREAM nothing (time TIMESTAMP);

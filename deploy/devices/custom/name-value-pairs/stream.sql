@@ -1,0 +1,1 @@
+CREATE STREAM arduino (time TIMESTAMP, board STRING, celsius DOUBLE, humidity DOUBLE) OPTIONS (key 'board');

@@ -1,0 +1,1 @@
+CREATE STREAM tank (time TIMESTAMP, tank STRING, litres DOUBLE) OPTIONS (key 'tank');

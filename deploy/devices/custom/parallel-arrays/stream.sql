@@ -1,0 +1,1 @@
+CREATE STREAM matrix (time TIMESTAMP, x DOUBLE, y DOUBLE);

@@ -1,0 +1,1 @@
+CREATE STREAM pi (time TIMESTAMP, celsius DOUBLE, fan BOOLEAN, note STRING);

@@ -1,0 +1,1 @@
+CREATE STREAM proto (time TIMESTAMP, level DOUBLE);

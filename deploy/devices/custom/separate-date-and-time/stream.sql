@@ -1,0 +1,1 @@
+CREATE STREAM press (time TIMESTAMP, machine STRING, tons DOUBLE) OPTIONS (key 'machine');

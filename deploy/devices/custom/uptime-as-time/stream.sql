@@ -1,0 +1,1 @@
+CREATE STREAM esp (time TIMESTAMP, adc BIGINT);

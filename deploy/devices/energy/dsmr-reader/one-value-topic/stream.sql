@@ -1,0 +1,1 @@
+CREATE STREAM dsmr (time TIMESTAMP, reading STRING, value DOUBLE) OPTIONS (key 'reading');

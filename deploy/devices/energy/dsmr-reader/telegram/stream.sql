@@ -1,0 +1,1 @@
+CREATE STREAM telegram (time TIMESTAMP, kwh DOUBLE, kw DOUBLE, gas DOUBLE);

@@ -1,0 +1,1 @@
+CREATE STREAM boiler (time TIMESTAMP, flow DOUBLE, burner BOOLEAN, starts BIGINT);

@@ -1,0 +1,1 @@
+CREATE STREAM evcc (time TIMESTAMP, key STRING, value STRING) OPTIONS (key 'key');

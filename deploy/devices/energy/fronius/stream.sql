@@ -1,0 +1,1 @@
+CREATE STREAM fronius (time TIMESTAMP, unit STRING, inverter STRING, watts DOUBLE) OPTIONS (key 'inverter');

@@ -1,0 +1,1 @@
+CREATE STREAM marstek (time TIMESTAMP, battery STRING, percent DOUBLE, watts DOUBLE) OPTIONS (key 'battery');

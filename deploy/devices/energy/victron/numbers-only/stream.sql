@@ -1,0 +1,1 @@
+CREATE STREAM battery (time TIMESTAMP, site STRING, soc DOUBLE) OPTIONS (key 'site');

@@ -1,0 +1,1 @@
+CREATE STREAM vz (time TIMESTAMP, channel STRING, value DOUBLE) OPTIONS (key 'channel');

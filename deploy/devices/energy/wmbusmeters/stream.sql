@@ -1,0 +1,1 @@
+CREATE STREAM water (time TIMESTAMP, name STRING, m3 DOUBLE, status STRING) OPTIONS (key 'name');

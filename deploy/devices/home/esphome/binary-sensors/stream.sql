@@ -1,0 +1,1 @@
+CREATE STREAM motion (time TIMESTAMP, node STRING, sensor STRING, on BOOLEAN) OPTIONS (key 'node, sensor');

@@ -1,0 +1,1 @@
+CREATE STREAM hass_attribute (time TIMESTAMP, entity STRING, attribute STRING, value STRING) OPTIONS (key 'entity, attribute');

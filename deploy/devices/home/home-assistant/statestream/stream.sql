@@ -1,0 +1,1 @@
+CREATE STREAM hass (time TIMESTAMP, domain STRING, entity STRING, state STRING) OPTIONS (key 'domain, entity');

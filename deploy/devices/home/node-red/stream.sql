@@ -1,0 +1,1 @@
+CREATE STREAM flow (time TIMESTAMP, source STRING, value DOUBLE);

@@ -1,0 +1,1 @@
+CREATE STREAM openhab (time TIMESTAMP, item STRING, celsius DOUBLE) OPTIONS (key 'item');

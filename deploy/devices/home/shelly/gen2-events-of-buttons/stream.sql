@@ -1,0 +1,1 @@
+CREATE STREAM button (time TIMESTAMP, device STRING, button STRING, event STRING) OPTIONS (key 'device');

@@ -1,0 +1,1 @@
+CREATE STREAM em (time TIMESTAMP, device STRING, a DOUBLE, b DOUBLE, c DOUBLE) OPTIONS (key 'device');

@@ -1,0 +1,1 @@
+CREATE STREAM power (time TIMESTAMP, device STRING, watts DOUBLE, amps DOUBLE, on BOOLEAN) OPTIONS (key 'device');

@@ -1,0 +1,1 @@
+CREATE STREAM thermometer (time TIMESTAMP, device STRING, sensor STRING, id STRING, celsius DOUBLE) OPTIONS (key 'device, sensor');

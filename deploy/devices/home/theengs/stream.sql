@@ -1,0 +1,1 @@
+CREATE STREAM theengs (time TIMESTAMP, mac STRING, celsius DOUBLE) OPTIONS (key 'mac');

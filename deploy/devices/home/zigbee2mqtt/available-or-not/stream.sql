@@ -1,0 +1,1 @@
+CREATE STREAM available (time TIMESTAMP, device STRING, state STRING) OPTIONS (key 'device');

@@ -1,0 +1,1 @@
+CREATE STREAM beckhoff (time TIMESTAMP, grp STRING, position DOUBLE, error BOOLEAN);

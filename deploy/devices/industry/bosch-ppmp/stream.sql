@@ -1,0 +1,1 @@
+CREATE STREAM ppmp (time TIMESTAMP, device STRING, celsius DOUBLE) OPTIONS (key 'device');

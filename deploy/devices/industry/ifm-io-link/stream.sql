@@ -1,0 +1,1 @@
+CREATE STREAM iolink (time TIMESTAMP, master STRING, data STRING) OPTIONS (key 'master');

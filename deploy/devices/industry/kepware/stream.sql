@@ -1,0 +1,1 @@
+CREATE STREAM kepware (time TIMESTAMP, tag STRING, value DOUBLE, good BOOLEAN);

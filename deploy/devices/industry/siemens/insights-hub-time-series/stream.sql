@@ -1,0 +1,1 @@
+CREATE STREAM mindsphere (time TIMESTAMP, point STRING, value STRING, quality STRING);

@@ -1,0 +1,1 @@
+CREATE STREAM logo (time TIMESTAMP, plc STRING, running BIGINT, level BIGINT) OPTIONS (key 'plc');

@@ -1,0 +1,1 @@
+CREATE STREAM sparkplug (time TIMESTAMP, device STRING, celsius DOUBLE, running BOOLEAN) OPTIONS (key 'device');

@@ -1,0 +1,1 @@
+CREATE STREAM cpu (time TIMESTAMP, host STRING, idle DOUBLE) OPTIONS (key 'host');

@@ -1,0 +1,1 @@
+CREATE STREAM modbus_line (time TIMESTAMP, host STRING, name STRING, flow DOUBLE, valve BIGINT);

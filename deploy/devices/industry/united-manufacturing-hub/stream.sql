@@ -1,0 +1,1 @@
+CREATE STREAM umh (time TIMESTAMP, asset STRING, state BIGINT) OPTIONS (key 'asset');

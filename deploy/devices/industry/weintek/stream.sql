@@ -1,0 +1,1 @@
+CREATE STREAM weintek (time TIMESTAMP, celsius DOUBLE, alarm BOOLEAN);

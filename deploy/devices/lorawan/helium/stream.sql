@@ -1,0 +1,1 @@
+CREATE STREAM helium (time TIMESTAMP, device STRING, celsius DOUBLE) OPTIONS (key 'device');

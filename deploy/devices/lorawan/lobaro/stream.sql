@@ -1,0 +1,1 @@
+CREATE STREAM wmbus (time TIMESTAMP, reader STRING, mode STRING, rssi BIGINT, telegram STRING);

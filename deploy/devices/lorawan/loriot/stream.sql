@@ -1,0 +1,1 @@
+CREATE STREAM loriot (time TIMESTAMP, eui STRING, data STRING, frequency BIGINT) OPTIONS (key 'eui');

@@ -1,0 +1,1 @@
+CREATE STREAM sensecap (time TIMESTAMP, device STRING, celsius DOUBLE, humidity DOUBLE) OPTIONS (key 'device');

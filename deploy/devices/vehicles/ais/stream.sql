@@ -1,0 +1,1 @@
+CREATE STREAM ais (time TIMESTAMP, mmsi BIGINT, lat DOUBLE, lon DOUBLE, knots DOUBLE) OPTIONS (key 'mmsi');

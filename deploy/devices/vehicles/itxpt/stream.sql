@@ -1,0 +1,1 @@
+CREATE STREAM itxpt (time TIMESTAMP, lat DOUBLE);

@@ -1,0 +1,1 @@
+CREATE STREAM ovms (time TIMESTAMP, car STRING, metric STRING, value STRING) OPTIONS (key 'car, metric');

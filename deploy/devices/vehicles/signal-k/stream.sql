@@ -1,0 +1,1 @@
+CREATE STREAM signalk (time TIMESTAMP, path STRING, value DOUBLE, source STRING);

@@ -1,0 +1,1 @@
+CREATE STREAM fmb (time TIMESTAMP, imei STRING, latlng STRING, speed BIGINT, ignition BOOLEAN, millivolts BIGINT) OPTIONS (key 'imei');

@@ -1,0 +1,1 @@
+CREATE STREAM teslamate (time TIMESTAMP, car BIGINT, key STRING, value STRING) OPTIONS (key 'car, key');

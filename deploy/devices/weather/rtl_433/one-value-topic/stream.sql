@@ -1,0 +1,1 @@
+CREATE STREAM rtl (time TIMESTAMP, device STRING, value STRING) OPTIONS (key 'device');

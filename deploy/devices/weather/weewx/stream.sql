@@ -1,0 +1,1 @@
+CREATE STREAM weewx (time TIMESTAMP, celsius DOUBLE, wind DOUBLE, direction DOUBLE);
