@@ -1,6 +1,8 @@
 """Cases on a keyed table that is edited by rows."""
 
 import json
+from functools import partial
+from statistics import median
 
 from cases import Cost, case, check
 from lab import Lab
@@ -10,6 +12,7 @@ COLUMNS = "id STRING, customer STRING, price DOUBLE, serial BIGINT, comment STRI
 SUMMARY = "SELECT count(*), sum(serial), count(price), sum(length(comment)) FROM contract"
 LOOKUPS = 200
 EDITS = 200
+EDIT_ROUNDS = 5
 
 
 def write_contracts(lab: Lab, count: int, changed: bool = False) -> str:
@@ -43,9 +46,13 @@ def edit(lab: Lab) -> Cost:
     node = empty_table(lab)
     lab.cli(node, "rows", "load", "contract", write_contracts(lab, lab.rows), "--yes")
 
-    edits = [json.dumps({"table": "contract", "key": {"id": f"added-{i}"}, "set": {"serial": i}}) for i in range(EDITS)]
-    ours = lab.total(lambda: [request(node.port, "/v1/rows", body) for body in edits], node)
-    check(node.rows("SELECT count(*) FROM contract"), [[lab.rows + EDITS]])
+    def add_rows(first: int) -> None:
+        for i in range(first, first + EDITS):
+            request(node.port, "/v1/rows", json.dumps({"table": "contract", "key": {"id": f"added-{i}"}, "set": {"serial": i}}))
+
+    # Work that the load leaves for later, such as a garbage collection, falls into one round and can outweigh its edits.
+    ours = median(lab.total(partial(add_rows, n * EDITS), node) for n in range(EDIT_ROUNDS))
+    check(node.rows("SELECT count(*) FROM contract"), [[lab.rows + EDIT_ROUNDS * EDITS]])
     return Cost(EDITS, ours)
 
 
