@@ -2,7 +2,7 @@
 #
 # The condition is evaluated again every second, on the last reading that had a passenger count. For other readings the
 # `CASE` gives NULL, so they are ignored. The plan that `apply` prints warns that, with this rule, late readings can
-# record episodes that never happened (docs/alerts.md#late-readings).
+# record episodes that never happened (docs/late-data.md#late-summaries).
 #
 # rules.expected lists the alert's state transitions for the readings in input.lp. Run the test in this folder:
 #   signalbox test tests.yaml
