@@ -12,7 +12,7 @@ retry curl -fsS -d '{}' http://127.0.0.1:8080/
 start_broker
 start_core
 mkdir -p data/secrets
-for name in chat night-shift manager office app; do
+for name in chat night-shift manager office app watchdog; do
   echo "http://127.0.0.1:8080/$name" >"data/secrets/$name.url"
 done
 cat >bus.sql <<'END'
