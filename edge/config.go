@@ -29,7 +29,7 @@ type Config struct {
 	BatchReadings int           `yaml:"batch_readings" default:"1000" help:"number of readings that seals a batch before linger expires"`
 	Heartbeat     time.Duration `yaml:"heartbeat" default:"5s" help:"interval of progress reports to the core, up to tripled while the whole cluster is idle; capped at 27s"`
 	IdleAfter     time.Duration `yaml:"idle_after" default:"5s" help:"time without readings after which the agent reports its data as complete, apart from their usual delay"`
-	LiveWindow    time.Duration `yaml:"live_window" default:"60s" help:"readings unsent for this long become backlog, which is sent behind live data and alerts only as late readings do, see docs/alerts.md"`
+	LiveWindow    time.Duration `yaml:"live_window" default:"60s" help:"readings unsent for this long become backlog, which is sent behind live data and alerts only as late readings do, see docs/late-data.md"`
 	LiveBytes     int           `yaml:"live_bytes" default:"33554432" help:"memory for unsent live readings (32 MiB is about a minute at 20,000 readings/s); the oldest beyond it are demoted to backlog and counted"`
 	HoldDelay     time.Duration `yaml:"hold_delay" default:"20ms" help:"with linger 0: maximum wait for the core to accept another batch, so that one fsync covers both reading and batch"`
 	MaxBackoff    time.Duration `yaml:"max_backoff" default:"30s" help:"maximum delay between attempts to reach the core, with jitter; a refused agent waits up to 30 times as long"`

@@ -202,7 +202,8 @@ var infoByCode = map[Code]Info{
 			"point, or because `omit_fields` has `_deleted`.",
 		Remedy: "Delete the table's rows of the time in the message at the receiver, and run the sync command in the message."},
 	SourceFailing: {Class: Wrong, After: 5 * time.Minute,
-		Meaning: "Polls of a static table's source fail, so readings join outdated rows. It notifies after three polls.",
+		Meaning: "Polls of a static table's source fail, so readings join outdated rows. It notifies after three" +
+			" failed polls and five minutes.",
 		Remedy:  "Remove the cause in the message. The poll is retried automatically."},
 	StateDiverged: {Class: Wrong, Kind: Event,
 		Meaning: "A node has computed other results from the log than the leader did, so one of the two is wrong.",
@@ -226,7 +227,8 @@ var infoByCode = map[Code]Info{
 		Meaning: "Nearly all rows have failed for three minutes in a rule, or in a table that it reads.",
 		Remedy:  "`$rejected` has the rows. Correct the expression, for example with `try_cast`."},
 	RuleJoinMisses: {Class: Blind,
-		Meaning: "A rule's table of limits had a row for every device, and now no such table has one that sends.",
+		Meaning: "A device is sending, but has no row in any table of limits that a rule joins. Until now, every" +
+			" device had one.",
 		Remedy: "Add the row; leave its limit empty if the device needs none. If the device is gone, run `signalbox" +
 			" retire`."},
 	AgentBlocked: {Class: Blind,
@@ -258,7 +260,7 @@ var infoByCode = map[Code]Info{
 		Remedy:  "Remove the cause in the message. The archive then catches up from history."},
 	ArchiveDoubled: {Class: Advice,
 		Meaning: "The archive may have readings twice after a restore.",
-		Remedy:  "Deduplicate the files that the message names when you read them."},
+		Remedy:  "Move the files that the message names out of the archive, and import them."},
 	CertificateRenewal: {Class: Advice,
 		Meaning: "A node cannot renew its certificate. The alert `CertificateEnds` reports the expiry.",
 		Remedy:  "Remove the cause in the message, or replace the certificate."},
