@@ -379,9 +379,8 @@ func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
 	w.entry(fsm.RaiseItem(engine.Level))
 	w.pass(25)
 	w.transitions = nil
-	for i, n := range []int64{80, 10, 90} {
-		w.read(w.links[i], n)
-	}
+	w.read(w.links[0], 80)
+	w.read(w.links[2], 90)
 	w.pass(25)
 
 	w.expectActive("after the rise", "b2 firing", "firing")
@@ -405,6 +404,46 @@ func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
 
 	w.read(w.links[0], 70)
 	w.expectActive("in the next episode", "b0 firing", "b2 firing")
+}
+
+// An empty bus would have ended the shared alert and its acknowledgement, and the next full one would have notified.
+func TestASharedAlertHidesNoDeviceAfterAHealthyReading(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2}, {1, 0, 2}, {0, 2, 1}} {
+		w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", "from: door, expr: n >= 60")
+		w.read(w.links[0], 70)
+		w.entry(fsm.AlertActionItem(alert.Action{Do: alert.DoAck, By: "dispatcher", Match: []string{"alertname=High"}}))
+		w.entry(fsm.RaiseItem(engine.Level))
+		w.pass(25)
+
+		w.transitions = nil
+		for _, bus := range order {
+			w.read(w.links[bus], []int64{80, 10, 90}[bus])
+		}
+		w.pass(2)
+
+		w.expectActive(fmt.Sprint(order), "b2 firing", "firing")
+		told := slices.DeleteFunc(w.transitions, func(t alert.Transition) bool { return !t.Notifies() })
+		if len(told) != 1 || fmt.Sprint(told[0].Labels) != "[{bus b2}]" {
+			t.Errorf("%v: receivers hear of %+v", order, told)
+		}
+		for _, a := range w.engine.ActiveAlerts() {
+			if isShared := len(a.Labels) == 0; (a.Acked != nil) != isShared {
+				t.Errorf("%v: the acknowledgement of %v is %v", order, a.Labels, a.Acked)
+			}
+		}
+	}
+}
+
+func TestOnlyTheDeviceThatASharedAlertShowsContinuesIt(t *testing.T) {
+	w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", `from: door, expr: n >= 60, annotations: {summary: "{{ $labels.bus }}"}`)
+	w.read(w.links[0], 70)
+	w.entry(fsm.RaiseItem(engine.Level))
+	w.pass(25)
+
+	w.read(w.links[1], 10)
+	w.read(w.links[2], 90)
+	w.read(w.links[0], 70)
+	w.expectActive("after all three have reported", "b2 firing", "firing")
 }
 
 func TestASharedAlertKeepsLabelsThatShowItsDevice(t *testing.T) {

@@ -13,7 +13,8 @@ import (
 // join its episode without a notification.
 //
 // Receivers go on seeing one alert. It keeps its labels too, because Alertmanager and MQTT topics identify it by them.
-// They hear of a device that has joined only if it still fires when that alert is over.
+// That lasts only until a reading of any device would have cleared the shared alert, because the next device to meet the
+// condition would then have notified. From then on no device joins, and receivers hear of those that have joined.
 
 // claimTime is how long (µs) a firing shared alert outlasts a reading that clears it. That reading may be from another
 // device than the one that the alert is about.
@@ -35,10 +36,12 @@ type heir struct {
 	shown []Label
 	// joined is set while there may be devices that have joined the episode, and of which receivers have not heard.
 	joined bool
+	// cleared is set once a reading would have cleared the shared alert.
+	cleared bool
 }
 
 func (h *heir) fields(f *codec.Fields) {
-	f.Pass(&h.packed, &h.id, &h.joined)
+	f.Pass(&h.packed, &h.id, &h.joined, &h.cleared)
 	labelFields(f, &h.shown)
 }
 
@@ -90,6 +93,12 @@ func (r *ruleState) takeShared(old *ruleState) bool {
 	return true
 }
 
+// mayClaim reports whether key k can be the device of the shared alert, as far as its templates have shown that device.
+func (r *ruleState) mayClaim(k int32) bool {
+	labels := r.def.byLabels(r.packed[k])
+	return !slices.ContainsFunc(r.def.heir.shown, func(l Label) bool { return !slices.Contains(labels, l) })
+}
+
 // handOver lets the key k take part in the shared alert, before it evaluates a reading with the given conditions.
 func (r *ruleState) handOver(k int32, cond, resolve tri, now int64) {
 	from, exists := r.index[r.def.heir.packed]
@@ -97,18 +106,23 @@ func (r *ruleState) handOver(k int32, cond, resolve tri, now int64) {
 		return
 	}
 
+	if h := r.def.heir; !h.cleared && !r.timing.IsEvent() && r.clearsShared(from, cond, resolve) {
+		h.cleared = true
+		r.setHeir(h)
+	}
+
 	waits := r.isUnclaimed(from)
 	isNew := r.keys[k].decided == 0 && r.keys[k].seq == 0
 	switch {
-	case cond == yes && r.keys[k].seq == 0 && waits:
+	case cond == yes && r.keys[k].seq == 0 && waits && r.mayClaim(k):
 		r.update(k, func(a instance) { a.copyAlert(from) })
 		r.keys[k].seq = r.keys[from].seq
-		r.setHeir(heir{packed: r.packed[k], id: r.def.heir.id})
+		r.setHeir(heir{packed: r.packed[k], id: r.def.heir.id, cleared: r.def.heir.cleared})
 		r.update(from, func(a instance) {
 			*a.key = key{machine: newMachine(), queued: a.queued, text: a.text}
 			*a.texts() = texts{}
 		})
-	case cond == yes && isNew && r.keys[from].Phase() == firing:
+	case cond == yes && isNew && !r.def.heir.cleared && r.keys[from].Phase() == firing:
 		r.active++
 		r.update(k, func(a instance) {
 			a.copyAlert(from)
@@ -121,34 +135,39 @@ func (r *ruleState) handOver(k int32, cond, resolve tri, now int64) {
 	}
 }
 
-// reportJoined reports the devices that have joined the shared alert and still fire, once that alert is over.
+// reportJoined reports the devices that have joined the shared alert and still fire, once that alert is over or would
+// be. Its acknowledgement ends with it.
 func (r *ruleState) reportJoined() {
 	h := &r.def.heir
 	if !h.joined {
 		return
 	}
-	if k, exists := r.index[h.packed]; exists && h.id != "" && r.keys[k].Active() {
+	if k, exists := r.index[h.packed]; exists && h.id != "" && !h.cleared && r.keys[k].Active() {
 		return
 	}
 
 	r.setJoined(false)
 	r.updateAll(func(k *key) bool { return !k.Over() }, func(a instance) {
 		if a.peekTexts().why == InheritedReason {
+			a.texts().ack = nil
 			a.report(a.Last(), outlastsShared)
 		}
 	})
 }
 
+// clearsShared reports whether a reading with the given conditions clears the shared alert, which has key k.
+func (r *ruleState) clearsShared(k int32, cond, resolve tri) bool {
+	if r.timing.Resolves && r.keys[k].Phase() == firing {
+		return resolve == yes
+	}
+	return cond == no
+}
+
 // clearShared applies a reading that does not meet the condition to a shared alert that no device has claimed.
 func (a instance) clearShared(cond, resolve tri, now int64) {
 	w := &a.rule.timing
-	clears := cond == no
-	if w.Resolves && a.Phase() == firing {
-		clears = resolve == yes
-	}
-
 	switch {
-	case !clears:
+	case !a.rule.clearsShared(a.k, cond, resolve):
 	case a.State() != firing:
 		a.end(now, "no device meets the condition")
 	case !w.IsEvent():
