@@ -98,6 +98,7 @@ func TestOnlyAFilterOnTheRulesColumnsClearsAnAlert(t *testing.T) {
 	const readings = "SELECT time, bus, n FROM STREAM door"
 	for query, want := range map[string][]string{
 		readings + " WHERE n >= 60":                                   nil,
+		readings + " WHERE n > 40 AND n IS NOT NULL":                  nil,
 		readings + " WHERE n > 40":                                    nil,
 		readings + " WHERE unix_seconds(time) % 1000 = 0 AND n >= 60": {"b0 firing"},
 		readings + " WATERMARK time DELAY OF INTERVAL 1 SECOND QUALIFY lag(time) OVER (PARTITION BY bus ORDER BY time) IS NULL": {"b0 firing"},
@@ -144,8 +145,10 @@ func TestAFilterInFromDoesNotHideTheEndOfAnAlert(t *testing.T) {
 		{"SELECT * FROM door WHERE n > 50 UNION ALL SELECT * FROM gps WHERE n > 50", "expr: n > 60", one},
 		{"SELECT * FROM filtered WHERE n > 50", "expr: n > 60", one},
 		{"SELECT * FROM latest WHERE n > 50", "expr: n > 60", one},
-		{"SELECT * FROM latest WHERE n > 50", "expr: n > 0", one},
-		{"SELECT * FROM totals WHERE n > 50", "expr: n > 0", one},
+		{"SELECT * FROM latest WHERE n > 50", "expr: 'true'", one},
+		{"SELECT * FROM totals WHERE n > 50", "expr: 'true'", one},
+		{"SELECT * FROM door WHERE n NOT BETWEEN 0 AND 50", "expr: n > 60", one},
+		{"SELECT time, bus, n + 1 AS m FROM door WHERE n + 1 IN (71, 72)", "expr: 'm IN (71, 72)'", one},
 		{"SELECT * FROM closed_windows WHERE n > 50", "expr: n > 60", one},
 		{"SELECT * FROM open_windows WHERE n > 50", "expr: n > 60", one},
 	} {
@@ -163,6 +166,37 @@ func TestAFilterInFromDoesNotHideTheEndOfAnAlert(t *testing.T) {
 			if w.fired > 2 {
 				t.Errorf("%s, %v: %v", from, c, w.alerts)
 			}
+		}
+	}
+}
+
+// The filters leave out 0, which stands for a heartbeat or an invalid reading. They pass the readings that clear the alert.
+func TestAFilterThatPicksReadingsClearsNoAlert(t *testing.T) {
+	for _, c := range []struct{ source, where, expr string }{
+		{"door", "n IN (10, 70)", "n = 70"},
+		{"door", "n <> 0", "n > 60"},
+		{"door", "string(n) LIKE '_0'", "n > 60"},
+		{"door", "nullif(n, 0) IS NOT NULL", "n > 60"},
+		{"latest", "n <> 0", "n > 60"},
+		{"latest", "n > 0", "nullif(n, 0) > 60"},
+	} {
+		query := fmt.Sprintf("SELECT * FROM STREAM %s WHERE %s", c.source, c.where)
+		sources := []string{`"(` + query + `)"`}
+		if c.source == "door" {
+			sources = append(sources, "t")
+		}
+
+		for _, from := range sources {
+			w := sourceNetwork(t, engine.Level, latestCounts+"CREATE STREAMING TABLE t AS "+query,
+				fmt.Sprintf("by: [bus], for: 5s, from: %s, expr: '%s'", from, c.expr))
+			w.read(w.links[0], 70)
+			for range 10 {
+				w.read(w.links[0], 0)
+			}
+			w.expectActive(fmt.Sprint(from, c), "b0 firing")
+
+			w.read(w.links[0], 10)
+			w.expectActive(fmt.Sprint("after a normal reading: ", from, c))
 		}
 	}
 }

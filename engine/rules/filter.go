@@ -31,40 +31,47 @@ type filterStage struct {
 	// The conditions of a filter read only columns that the rule judges too. Its selectors read others, such as the name
 	// of a channel, so the readings that they leave out are about something else.
 	conditions, selectors []expr.Expr
+
+	// picksValues says that a selector reads only judged columns, as in event IN ('open', 'closed'). It may leave out
+	// heartbeats, or the readings that would clear an alert.
+	picksValues bool
 }
 
 // findFilterView returns the view behind a scan, or nil if its table does more than filter and project one stream, or
 // has no condition on the judged columns. hasCondition says whether it has one, even if there is no view.
-func findFilterView(catalog *ddl.Catalog, scan *plan.Scan, judged []int) (_ *filterView, hasCondition bool) {
+// cond is the rule's expr over the scan, or nil.
+func findFilterView(catalog *ddl.Catalog, scan *plan.Scan, judged []int, cond expr.Expr) (_ *filterView, hasCondition bool) {
 	v := &filterView{schema: catalog.Find(scan.Table).Schema}
 	needed := scan.Columns
-	stateless := true
+	transparent := true // whether the view can tell which readings the table leaves out as healthy
 
 	for n := plan.Node(scan); ; {
 		switch x := n.(type) {
 		case *plan.Scan:
 			r := catalog.Find(x.Table)
-			if r != nil && r.Kind == ddl.KindStream && hasCondition && stateless {
+			if r != nil && r.Kind == ddl.KindStream && hasCondition && transparent {
 				v.stream = r.Name
 				return v, true
 			}
 			if r == nil || r.Kind != ddl.KindStreaming {
 				return nil, hasCondition
 			}
-			stateless = stateless && r.Query.Clock == nil && len(r.Reads) == 1
+			transparent = transparent && r.Query.Clock == nil && len(r.Reads) == 1
 			n = r.Query.Root
 		case *plan.Watermark, *plan.Dedup, *plan.Analytic:
 			w, isWatermark := x.(*plan.Watermark)
-			stateless = stateless && isWatermark && w.Expr == nil
+			transparent = transparent && isWatermark && w.Expr == nil
 			n = plan.Inputs(x)[0]
 
 			// These operators keep the columns of their input, and may append others.
+			cond = conditionIn(n, x, cond)
 			appended := func(c int) bool { return c >= len(n.Schema().Fields) }
 			needed = slices.DeleteFunc(slices.Clone(needed), appended)
 			judged = slices.DeleteFunc(slices.Clone(judged), appended)
 		case *plan.Filter:
-			stage := splitFilter(x, judged)
-			hasCondition = hasCondition || stage.conditions != nil
+			stage := splitFilter(x, judged, cond)
+			hasCondition = hasCondition || stage.conditions != nil || stage.picksValues
+			transparent = transparent && !stage.picksValues
 			v.stages = append(v.stages, stage)
 			needed = expr.Columns(slices.Clone(needed), x.Cond)
 			n = x.Input
@@ -72,6 +79,7 @@ func findFilterView(catalog *ddl.Catalog, scan *plan.Scan, judged []int) (_ *fil
 			v.stages = append(v.stages, filterStage{project: x, columns: needed})
 			needed = inputsOf(x, needed)
 			judged = inputsOf(x, judged)
+			cond = conditionIn(x.Input, x, cond)
 			n = x.Input
 		default:
 			return nil, hasCondition
@@ -79,15 +87,79 @@ func findFilterView(catalog *ddl.Catalog, scan *plan.Scan, judged []int) (_ *fil
 	}
 }
 
-func splitFilter(f *plan.Filter, judged []int) (s filterStage) {
-	for _, cond := range plan.SplitAnd(f.Cond) {
-		if slices.ContainsFunc(expr.Columns(nil, cond), func(c int) bool { return !slices.Contains(judged, c) }) {
-			s.selectors = append(s.selectors, cond)
-		} else {
-			s.conditions = append(s.conditions, cond)
+// splitFilter sorts the terms of a filter. A term on judged columns is a condition if it is a bound, or if the filter
+// repeats cond, the rule's expr, and so passes no healthy reading.
+func splitFilter(f *plan.Filter, judged []int, cond expr.Expr) (s filterStage) {
+	terms := plan.SplitAnd(f.Cond)
+	isMissing := func(e expr.Expr) bool {
+		return !slices.ContainsFunc(terms, func(term expr.Expr) bool { return term.String() == e.String() })
+	}
+	repeatsRule := cond != nil && !slices.ContainsFunc(plan.SplitAnd(cond), isMissing)
+
+	for _, term := range terms {
+		readsOthers := slices.ContainsFunc(expr.Columns(nil, term), func(c int) bool { return !slices.Contains(judged, c) })
+		if !readsOthers && (repeatsRule || isBound(term)) {
+			s.conditions = append(s.conditions, term)
+			continue
 		}
+
+		_, dropsOnlyNulls := expr.NotNull(term) // A NULL clears no alert anyway.
+		s.picksValues = s.picksValues || !readsOthers && !dropsOnlyNulls
+		s.selectors = append(s.selectors, term)
 	}
 	return s
+}
+
+// isBound reports whether a condition consists of comparisons by size.
+func isBound(e expr.Expr) bool {
+	if negated := expr.Negated(e); negated != nil {
+		return isBound(negated)
+	}
+
+	switch op, args := expr.OperatorOf(e); op {
+	case "<", "<=", ">", ">=":
+		return true
+	case "and", "or":
+		return isBound(args[0]) && isBound(args[1])
+	}
+	return false
+}
+
+// ruleCondition returns the column of a rule's query that has its expr.
+func ruleCondition(root plan.Node) expr.Expr {
+	at := root.Schema().Ordinal(alert.CondColumn)
+	return expr.NewColumn(at, alert.CondColumn, root.Schema().Fields[at].Type)
+}
+
+// conditionIn translates a condition on the output of a node into one on its input. It returns nil if there is none.
+func conditionIn(input, node plan.Node, cond expr.Expr) expr.Expr {
+	if cond == nil {
+		return nil
+	}
+	if project, ok := node.(*plan.Project); ok {
+		if below, _ := plan.Substitute([]expr.Expr{cond}, project.Exprs); below != nil {
+			return below[0]
+		}
+		return nil
+	}
+
+	// Other operators keep the columns of their first input, and may append more.
+	join, isJoin := node.(*plan.Join)
+	appended := func(c int) bool { return c >= len(input.Schema().Fields) }
+	if isJoin && input == join.Right || slices.ContainsFunc(expr.Columns(nil, cond), appended) {
+		return nil
+	}
+	return cond
+}
+
+// conditionOnStream translates a condition on the output of a node into one on its only streaming scan, or nil.
+func conditionOnStream(node plan.Node, cond expr.Expr) expr.Expr {
+	for _, input := range plan.Inputs(node) {
+		if plan.IsStreaming(input) {
+			return conditionOnStream(input, conditionIn(input, node, cond))
+		}
+	}
+	return cond
 }
 
 // inputsOf returns the input columns on which some output columns of a projection depend.

@@ -22,8 +22,8 @@ type ownFilter struct {
 	query *plan.Query
 	pipe  *stream.Pipeline // nil until the first use
 
-	// rowKey is the key of the rule's source if that is a table of current rows, and otherwise nil. A row of such a
-	// table can leave the result through any other column, and that ends its alert whatever expr says.
+	// rowKey is the key of the rule's source if that is a table of current rows and expr is constant, and otherwise nil.
+	// The filter is then the whole condition, so a row that leaves the result ends its alert.
 	rowKey []string
 }
 
@@ -31,7 +31,8 @@ type ownFilter struct {
 func findOwnFilter(rule *ddl.Rule, rowKey []string) *ownFilter {
 	f := &ownFilter{query: new(*rule.Query), rowKey: rowKey}
 	out := rule.Query.Root.Schema()
-	f.query.Root = f.withoutConditions(rule.Query.Root, []int{out.Ordinal(alert.CondColumn), out.Ordinal(alert.ResolveColumn)})
+	judged := []int{out.Ordinal(alert.CondColumn), out.Ordinal(alert.ResolveColumn)}
+	f.query.Root = f.withoutConditions(rule.Query.Root, judged, ruleCondition(rule.Query.Root))
 	if f.query.Root == rule.Query.Root {
 		return nil
 	}
@@ -39,21 +40,21 @@ func findOwnFilter(rule *ddl.Rule, rowKey []string) *ownFilter {
 }
 
 // withoutConditions returns a copy of a plan whose filters keep only their selectors, or the plan itself if they have
-// nothing else. judged has the output columns on which expr and resolve depend.
-func (f *ownFilter) withoutConditions(node plan.Node, judged []int) plan.Node {
+// nothing else. judged has the output columns on which expr and resolve depend, and cond is expr over that output.
+func (f *ownFilter) withoutConditions(node plan.Node, judged []int, cond expr.Expr) plan.Node {
 	if !plan.IsStreaming(node) {
 		return node
 	}
 
 	changed := false
 	copied := plan.Rebuilt(node, func(input plan.Node) plan.Node {
-		below := f.withoutConditions(input, judgedIn(input, node, judged))
+		below := f.withoutConditions(input, judgedIn(input, node, judged), conditionIn(input, node, cond))
 		changed = changed || below != input
 		return below
 	}, func(e expr.Expr) expr.Expr { return e })
 
 	if filter, ok := copied.(*plan.Filter); ok {
-		switch stage := f.split(filter, judged); {
+		switch stage := f.split(filter, judged, cond); {
 		case stage.conditions == nil:
 		case stage.selectors == nil:
 			return filter.Input
@@ -69,19 +70,19 @@ func (f *ownFilter) withoutConditions(node plan.Node, judged []int) plan.Node {
 }
 
 // split is splitFilter, except that only conditions on the key are selectors for a table of current rows.
-func (f *ownFilter) split(filter *plan.Filter, judged []int) filterStage {
+func (f *ownFilter) split(filter *plan.Filter, judged []int, cond expr.Expr) filterStage {
 	scan, ok := filter.Input.(*plan.Scan)
 	if !ok || f.rowKey == nil {
-		return splitFilter(filter, judged)
+		return splitFilter(filter, judged, cond)
 	}
 
 	var s filterStage
 	changes := func(c int) bool { return !covers(f.rowKey, []string{scan.Out.Fields[c].Name}) }
-	for _, cond := range plan.SplitAnd(filter.Cond) {
-		if slices.ContainsFunc(expr.Columns(nil, cond), changes) {
-			s.conditions = append(s.conditions, cond)
+	for _, term := range plan.SplitAnd(filter.Cond) {
+		if slices.ContainsFunc(expr.Columns(nil, term), changes) {
+			s.conditions = append(s.conditions, term)
 		} else {
-			s.selectors = append(s.selectors, cond)
+			s.selectors = append(s.selectors, term)
 		}
 	}
 	return s

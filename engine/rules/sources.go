@@ -82,7 +82,8 @@ func (r *Runner) findSources(catalog Catalog, rule *Rule, by []string) sources {
 	}
 
 	if x := rule.reeval; s.followsRows && len(x.scans) == 1 && catalog.Declared().Find(x.scans[0].Table) != nil {
-		s.filter, s.hasCondition = findFilterView(catalog.Declared(), x.scans[0], x.read[0])
+		cond := conditionOnStream(rule.Query.Root, ruleCondition(rule.Query.Root))
+		s.filter, s.hasCondition = findFilterView(catalog.Declared(), x.scans[0], x.read[0], cond)
 	}
 	if rule.AbsentFor > 0 {
 		s.filter = nil // A reading that the table leaves out must count as silence.
@@ -110,12 +111,17 @@ func (r *Runner) findSources(catalog Catalog, rule *Rule, by []string) sources {
 	return s
 }
 
-// keyOfCurrentRows returns the key of the only table that a rule reads, if that updates its rows and has no windows.
+// keyOfCurrentRows returns the key of the only table that a rule reads, if that updates its rows and has no windows, and
+// if the rule has no condition of its own on those rows.
 func (s *sources) keyOfCurrentRows(rule *Rule) []string {
 	scans := rule.reeval.scans
 	if len(scans) != 1 || scans[0].Changelog == plan.AppendOnly || s.windowed {
 		return nil
 	}
+	if cond := conditionOnStream(rule.Query.Root, ruleCondition(rule.Query.Root)); cond == nil || !plan.IsConstant(cond) {
+		return nil
+	}
+
 	if table := s.catalog.Declared().Find(scans[0].Table); table != nil && len(table.Key) > 0 {
 		return table.Key
 	}
