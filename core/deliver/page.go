@@ -220,13 +220,21 @@ func (p *page) alertBatches(from, to int, states []alert.Active, now int64) (out
 		newest[states[i].ID] = &states[i]
 	}
 
+	// A page has all transitions of one time, so it has all candidates for an alert's state.
+	current := map[string]uint64{} // the Seq of that transition, by ID
+	for i := range p.alerts {
+		if t := &p.alerts[i]; leadsTo(t, newest[t.ID]) {
+			current[t.ID] = max(current[t.ID], t.Seq)
+		}
+	}
+
 	for i, t := range p.alerts[from:to] {
 		b := sinks.Batch{Index: p.gap.UpTo, Time: now, Alerts: p.alerts[from+i:][:1], Resent: true}
-		a := newest[t.ID]
-		shown := a != nil && a.Seq == t.Seq && a.Episode == t.Episode
+		seq, isKnown := current[t.ID]
+		shown := isKnown && seq == t.Seq
 		ends := t.To == alert.Resolved || t.To == alert.Inactive
 		inLostWrites := p.gap.Kind == outbox.Rewound && t.At >= p.gap.Since
-		lostEnd := a == nil && ends && inLostWrites
+		lostEnd := newest[t.ID] == nil && ends && inLostWrites
 		if (!shown && !lostEnd) || t.Historical {
 			b.HistoryOnly = true
 			b.Time = min(now, t.At) // so that the original wins where the sink has it
@@ -236,4 +244,15 @@ func (p *page) alertBatches(from, to int, states []alert.Active, now int64) (out
 		}
 	}
 	return out
+}
+
+// leadsTo reports whether a transition gives an alert the state that it has now. The alert's Seq may be higher, because
+// it also counts historical transitions. a may be nil.
+func leadsTo(t *alert.Transition, a *alert.Active) bool {
+	if a == nil || t.Historical || t.Episode != a.Episode {
+		return false
+	}
+
+	isOver := t.To == alert.Inactive && a.State == alert.Resolved // as after no-data
+	return t.Seq == a.Seq || (t.Seq < a.Seq && t.At == a.Since && (t.To == a.State || isOver))
 }

@@ -81,6 +81,7 @@ type site struct {
 
 	// These are guarded by database.mu.
 	tombstones []sinks.Tombstone
+	firing     []alert.Active
 	userTable  string // the running table that names a destination in the database
 }
 
@@ -127,6 +128,11 @@ func (s *site) forgotten() (all []sinks.Tombstone) {
 	return all
 }
 
+func (s *site) alerts(int) (active, over []alert.Active, index uint64) {
+	s.database.set(func() { active = s.firing })
+	return active, nil, 0
+}
+
 func newSite(t *testing.T, age, retention time.Duration) *site {
 	return newSiteWith(t, age, retention, func(s *site) sinks.Sink { return s.database })
 }
@@ -155,7 +161,7 @@ func newSiteWith(t *testing.T, age, retention time.Duration, database func(*site
 	ob.Define(s.tables)
 	s.delivery = deliver.New(deliver.Options{Node: "n0", Sinks: []sinks.Sink{results, target}, Source: s,
 		Cluster:    func() (string, string) { return "c1", "" },
-		Leadership: s, Submit: s, Rand: rand.New(rand.NewPCG(1, 2)), Lives: s.lives, Forgotten: s.forgotten,
+		Leadership: s, Submit: s, Rand: rand.New(rand.NewPCG(1, 2)), Lives: s.lives, Forgotten: s.forgotten, Alerts: s.alerts,
 		Shown: func(string) (map[engine.RowID]bool, bool) { return nil, true }})
 	done := make(chan struct{})
 	go func() { defer close(done); s.delivery.Run(t.Context()) }()
@@ -249,6 +255,39 @@ func TestForgottenAlertsAreNotResent(t *testing.T) {
 		}
 		if want := []string{"other after the tombstone: false", "later after the tombstone: true"}; !slices.Equal(got, want) {
 			t.Errorf("resent %q, want %q", got, want)
+		}
+	})
+}
+
+// An episode that is found in a backlog advances the Seq of an alert, and does not change its state.
+func TestTheStateOfAnAlertIsResentAfterALateEpisode(t *testing.T) {
+	s := newSite(t, time.Hour, -1)
+	began, earlier := s.oldest+1000, s.oldest
+	s.index++
+	s.ob.Append(s.index, time.Now().UnixMicro(), nil, []alert.Transition{
+		{ID: "a", Seq: 1, Episode: began, At: began, From: alert.Inactive, To: alert.Pending},
+		{ID: "a", Seq: 2, Episode: began, At: began, From: alert.Pending, To: alert.Firing},
+		{ID: "a", Seq: 3, Episode: began, At: began, From: alert.Firing, To: alert.Firing},
+		{ID: "a", Seq: 4, Episode: earlier, At: earlier, From: alert.Inactive, To: alert.Firing, Historical: true},
+		{ID: "a", Seq: 5, Episode: earlier, At: earlier + 1, From: alert.Firing, To: alert.Resolved, Historical: true},
+	})
+	s.database.set(func() {
+		s.firing = []alert.Active{{ID: "a", Seq: 5, Episode: began, Since: began, State: alert.Firing}}
+	})
+
+	if !s.ob.Sync("db", []outbox.Span{{Table: sinks.Alerts, From: math.MinInt64, To: math.MaxInt64}}, time.Now().UnixMicro()) {
+		t.Fatal("the sync was refused")
+	}
+	s.recover()
+	s.database.set(func() {
+		var states []uint64
+		for _, b := range s.database.alerts {
+			if !b.HistoryOnly {
+				states = append(states, b.Alerts[0].Seq)
+			}
+		}
+		if !slices.Equal(states, []uint64{3}) {
+			t.Errorf("resent the transitions %v as the state, want only 3", states)
 		}
 	})
 }
