@@ -39,7 +39,7 @@ func (o *Options) Paho() *paho.ClientOptions {
 	}
 	p.SetProtocolVersion(4) // otherwise the library tries MQTT 3.1 after a failure, and reports that refusal
 	p.SetClientID(o.ClientID).SetUsername(o.Username).SetPassword(o.Password)
-	p.SetTLSConfig(o.TLS).SetConnectionAttemptHandler(o.withALPN)
+	p.SetTLSConfig(o.TLS).SetConnectionAttemptHandler(o.withALPN).SetCustomOpenConnectionFn(Open)
 	p.SetAutoReconnect(false).SetConnectRetry(false).SetOrderMatters(true)
 	p.SetConnectTimeout(o.ConnectTimeout).SetWriteTimeout(o.WriteTimeout)
 	return p.SetKeepAlive(o.KeepAlive).SetPingTimeout(o.KeepAlive / 2)

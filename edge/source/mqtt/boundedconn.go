@@ -2,20 +2,17 @@ package mqtt
 
 import (
 	"bufio"
-	"cmp"
-	"crypto/tls"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
 	"net/url"
-	"os"
 	"slices"
 	"sync"
-	"time"
 
 	paho "github.com/eclipse/paho.mqtt.golang"
-	"golang.org/x/net/proxy"
+
+	"signalbox/internal/mqttclient"
 )
 
 // boundedConn is a broker connection that truncates oversized messages before the client library sees them. The library
@@ -192,16 +189,14 @@ func (o lengthReader) ReadByte() (byte, error) {
 	return o.in.ReadByte()
 }
 
-// opener returns a function that connects as the library does, but returns a boundedConn. It returns nil if there is no
+// opener returns a function that connects with mqttclient.Open, and returns a boundedConn. It returns nil if there is no
 // payload limit.
 func (s *Source) opener() paho.OpenConnectionFunc {
 	if s.MaxPayload <= 0 {
 		return nil
 	}
 	return func(u *url.URL, o paho.ClientOptions) (net.Conn, error) {
-		// The library passes the options as they were set, without having called this hook.
-		o.TLSConfig = o.OnConnectAttempt(u, o.TLSConfig)
-		c, err := open(u, &o)
+		c, err := mqttclient.Open(u, o)
 		if err != nil {
 			return nil, err
 		}
@@ -210,36 +205,4 @@ func (s *Source) opener() paho.OpenConnectionFunc {
 		b.source = s
 		return b, nil
 	}
-}
-
-func open(u *url.URL, o *paho.ClientOptions) (net.Conn, error) {
-	d := &net.Dialer{Timeout: o.ConnectTimeout, KeepAlive: 30 * time.Second}
-	switch u.Scheme {
-	case "mqtt", "tcp":
-		return proxy.FromEnvironmentUsing(d).Dial("tcp", u.Host)
-	case "ssl", "tls", "mqtts", "mqtt+ssl", "tcps":
-		if os.Getenv("all_proxy") != "" { // For TLS, the library ignores ALL_PROXY in upper case.
-			return openTLSThroughProxy(d, u, o.TLSConfig)
-		}
-		return tls.DialWithDialer(d, "tcp", u.Host, o.TLSConfig)
-	case "ws", "wss":
-		plain := *u
-		plain.User = nil // The WebSocket library rejects credentials in the URL.
-		return paho.NewWebsocket(plain.String(), o.TLSConfig, o.ConnectTimeout, o.HTTPHeaders, o.WebsocketOptions)
-	case "unix":
-		return d.Dial("unix", u.Host+u.Path)
-	}
-	return nil, fmt.Errorf("mqtt: %q is not tcp, ssl, ws, wss or unix", u.Scheme)
-}
-
-// openTLSThroughProxy connects through the SOCKS proxy of the environment. The first read or write does the handshake.
-func openTLSThroughProxy(d *net.Dialer, u *url.URL, base *tls.Config) (net.Conn, error) {
-	c, err := proxy.FromEnvironmentUsing(d).Dial("tcp", u.Host)
-	if err != nil {
-		return nil, err
-	}
-
-	config := cmp.Or(base.Clone(), &tls.Config{})
-	config.ServerName = cmp.Or(config.ServerName, u.Hostname())
-	return tls.Client(c, config), nil
 }

@@ -14,8 +14,14 @@ import (
 	"testing"
 	"time"
 
+	paho "github.com/eclipse/paho.mqtt.golang"
+
 	"signalbox/cmd/config"
+	"signalbox/internal/mqttclient"
 )
+
+// unansweredPort is a port for which the proxy never answers a request.
+const unansweredPort = 9
 
 // serveSOCKS runs a SOCKS5 proxy without authentication, which connects each requested port to 127.0.0.1.
 func serveSOCKS(t *testing.T) (address string) {
@@ -48,7 +54,13 @@ func relaySOCKS(client net.Conn) {
 	read(int(read(2)[1])) // the methods of authentication
 	client.Write([]byte{5, 0})
 	read(int(read(5)[4])) // the request, up to the end of its host name
-	server, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", binary.BigEndian.Uint16(read(2))))
+	port := binary.BigEndian.Uint16(read(2))
+	if port == unansweredPort {
+		io.Copy(io.Discard, client)
+		return
+	}
+
+	server, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
 	if err != nil {
 		return
 	}
@@ -98,26 +110,50 @@ func TestBehindASOCKSProxy(t *testing.T) {
 		s.Ack(got)
 	})
 
-	t.Run("TLS names the broker", func(t *testing.T) {
-		var named string
-		ln, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
-			named = h.ServerName
-			return nil, errors.New("the hello is enough")
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer ln.Close()
-		start(t, "ssl", ln)
+	// The sink and the receivers connect like this.
+	connect := func(address string, timeout time.Duration) paho.Token {
+		o := mqttclient.Options{Brokers: []string{address}, ConnectTimeout: timeout}
+		return paho.NewClient(o.Paho()).Connect()
+	}
 
-		c, err := ln.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		_ = c.(*tls.Conn).Handshake()
-		if named != "broker.invalid" {
-			t.Errorf("the client asked for %q", named)
+	t.Run("a proxy that does not answer is given up", func(t *testing.T) {
+		token := connect(fmt.Sprint("tcp://broker.invalid:", unansweredPort), 100*time.Millisecond)
+		if !token.WaitTimeout(time.Minute) || token.Error() == nil {
+			t.Error("the attempt has not failed")
 		}
 	})
+
+	t.Run("the source names the broker in TLS", func(t *testing.T) {
+		expectServerName(t, func(ln net.Listener) { start(t, "ssl", ln) })
+	})
+
+	t.Run("other clients name the broker in TLS", func(t *testing.T) {
+		expectServerName(t, func(ln net.Listener) {
+			connect(fmt.Sprint("ssl://broker.invalid:", ln.Addr().(*net.TCPAddr).Port), time.Minute)
+		})
+	})
+}
+
+// expectServerName checks the TLS hello of the client that connect starts.
+func expectServerName(t *testing.T, connect func(net.Listener)) {
+	var named string
+	ln, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+		named = h.ServerName
+		return nil, errors.New("the hello is enough")
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	connect(ln)
+
+	c, err := ln.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_ = c.(*tls.Conn).Handshake()
+	if named != "broker.invalid" {
+		t.Errorf("the client asked for %q", named)
+	}
 }
