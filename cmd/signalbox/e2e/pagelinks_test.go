@@ -21,6 +21,7 @@ CREATE STREAMING TABLE trips AS SELECT car, start, max(time) AS end, max(km) - m
   FROM (SELECT *, last_value(if(gear = 0, time, NULL)) IGNORE NULLS OVER (PARTITION BY car ORDER BY time) AS start FROM STREAM car)
   GROUP BY car, start;
 CREATE STREAMING TABLE starts AS SELECT car AS driven, start, lat, lon FROM STREAM trips;
+CREATE VIEW long_trips AS SELECT car, start, end, km FROM trips WHERE km > 5;
 CREATE STREAMING TABLE gears AS SELECT car, max_by(gear, time) AS gear FROM STREAM car GROUP BY car;
 CREATE STREAMING TABLE minutes AS SELECT window.start AS start, car, max(km) AS km
   FROM STREAM car WATERMARK time DELAY OF INTERVAL 0 SECONDS GROUP BY window(time, '1 minute'), car;`,
@@ -33,6 +34,7 @@ CREATE STREAMING TABLE minutes AS SELECT window.start AS start, car, max(km) AS 
       query: SELECT start, car, km, end FROM trips ORDER BY start
       link: {page: trip, from: start, to: end, variables: {car: car, start: start}}
     - {table: trips, columns: [km], link: {page: trip, from: start, to: end, variables: {car: car}}}
+    - {table: long_trips, columns: [km]}
     - {title: Starts, query: SELECT start FROM starts}
     - {title: Steps, query: "SELECT km - lag(km) OVER (ORDER BY time) AS step FROM car"}`,
 	"trip.yaml": `page:
@@ -81,6 +83,10 @@ func TestARowOfTripsOpensItsTrip(t *testing.T) {
 		const why = "because it has neither latest values nor a time column"
 		b.contains(t, ".card:has(.map) .notes", why+": starts")
 		b.shows(t, "/table/starts", "#undrawn", "Not on the map, "+why+". A map layer can draw it.")
+	})
+
+	t.Run("a view as a table", func(t *testing.T) {
+		b.shows(t, since(-1), "[id='rows:Long trips'] td", "7")
 	})
 
 	t.Run("links", func(t *testing.T) {

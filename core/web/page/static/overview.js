@@ -230,11 +230,18 @@ function things(name) {
   return one + (/(s|x|ch|sh)$/.test(one) ? 'es' : 's');
 }
 
+// viewCard shows a name that the list of tables lacks. That is a view, or the query fails and says so.
+function viewCard(spec, tables) {
+  const columns = [spec.columns ?? []].flat().map(quoteName).join(', ') || '*';
+  const sql = 'SELECT ' + columns + ' FROM ' + quoteName(spec.table);
+  return queryCard({ ...spec, title: spec.title ?? label(spec.table), query: sql }, tables);
+}
+
 async function tableCard(spec, alerts, tables, status) {
   const { table, title, columns: named } = spec;
   const most = Number(spec.rows) || MAX_ROWS;
   const t = tables.find((x) => same(x.name, table));
-  if (!t) throw new Error('the table ' + table + ' does not exist');
+  if (!t) return viewCard(spec, tables);
   const keys = keyNames(tables);
   const chosen = named ? [named].flat().map((name) => t.columns.find((c) => c.name === name)).filter((c) => c)
     : importantColumns(t);
