@@ -166,7 +166,8 @@ func (s *sender) classifySeeOther(ctx context.Context, r *request, res *response
 		}
 
 		asksForLogin := shown.StatusCode/100 == 3 || shown.StatusCode == http.StatusUnauthorized
-		if !asksForLogin && (shown.StatusCode/100 != 2 || !isWebPage(shown.body)) {
+		mayBeLoginPage := shown.StatusCode/100 == 2 || shown.StatusCode == http.StatusForbidden
+		if !asksForLogin && (!mayBeLoginPage || !isWebPage(shown.body)) {
 			return answer{}
 		}
 	}

@@ -109,7 +109,7 @@ func TestWhatAnAnswerMeans(t *testing.T) {
 }
 
 func TestA303IsNoDeliveryWhileItsTargetIsUnavailable(t *testing.T) {
-	for status, want := range map[int]string{502: "endpoint waits", 503: "endpoint waits", 404: "delivered", 501: "delivered"} {
+	for status, want := range map[int]string{502: "endpoint waits", 503: "endpoint waits", 403: "table waits", 404: "delivered", 501: "delivered"} {
 		r := newReceiver(t)
 		r.answers(func(c *call, head http.Header) (int, string) {
 			if c.body == "" {
