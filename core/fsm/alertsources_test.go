@@ -201,6 +201,20 @@ func TestAFilterThatPicksReadingsClearsNoAlert(t *testing.T) {
 	}
 }
 
+// Even numbers stand for the readings of another channel.
+func TestAChannelThatTheRuleRepeatsStillPicksReadings(t *testing.T) {
+	const condition = "n % 2 = 1 AND n > 60"
+	const query = "SELECT * FROM STREAM door WHERE " + condition
+	for _, from := range []string{"t", `"(` + query + `)"`} {
+		w := sourceNetwork(t, engine.Level, "CREATE STREAMING TABLE t AS "+query, "by: [bus], for: 5s, from: "+from+", expr: "+condition)
+		for range 5 {
+			w.read(w.links[0], 71)
+			w.read(w.links[0], 10)
+		}
+		w.expectActive(from, "b0 firing")
+	}
+}
+
 func TestASubqueryKeepsTheOrderOfReadings(t *testing.T) {
 	for _, source := range []string{"door", "latest"} {
 		for _, backlog := range []bool{false, true} {

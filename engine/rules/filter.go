@@ -87,16 +87,11 @@ func findFilterView(catalog *ddl.Catalog, scan *plan.Scan, judged []int, cond ex
 	}
 }
 
-// splitFilter sorts the terms of a filter. A term on judged columns is a condition if it is a bound, or if the filter
-// repeats cond, the rule's expr, and so passes no healthy reading.
+// splitFilter sorts the terms of a filter. A term on judged columns is a condition if it is a bound, or if it is all of
+// cond, the rule's expr, and so passes no healthy reading. A mere part of cond may be the name of a channel.
 func splitFilter(f *plan.Filter, judged []int, cond expr.Expr) (s filterStage) {
-	terms := plan.SplitAnd(f.Cond)
-	isMissing := func(e expr.Expr) bool {
-		return !slices.ContainsFunc(terms, func(term expr.Expr) bool { return term.String() == e.String() })
-	}
-	repeatsRule := cond != nil && !slices.ContainsFunc(plan.SplitAnd(cond), isMissing)
-
-	for _, term := range terms {
+	for _, term := range plan.SplitAnd(f.Cond) {
+		repeatsRule := cond != nil && term.String() == cond.String()
 		readsOthers := slices.ContainsFunc(expr.Columns(nil, term), func(c int) bool { return !slices.Contains(judged, c) })
 		if !readsOthers && (repeatsRule || isBound(term)) {
 			s.conditions = append(s.conditions, term)
