@@ -45,6 +45,11 @@ type purge struct {
 
 // traceDevice follows a device through all tables. It returns nil if the stream or a key column is not declared.
 func (e *Engine) traceDevice(device Selector) *purge {
+	return e.traceRetracting(device, func(*relation) bool { return true })
+}
+
+// traceRetracting is traceDevice, but only the tables that pass a test correct themselves when an input deletes rows.
+func (e *Engine) traceRetracting(device Selector, retracts func(*relation) bool) *purge {
 	s := e.cat.find(device.Name)
 	if s == nil || s.Kind != ddl.KindStream {
 		return nil
@@ -66,11 +71,23 @@ func (e *Engine) traceDevice(device Selector) *purge {
 
 	for _, name := range e.cat.Readers(s.Name) {
 		r := e.cat.find(name)
-		rows := p.In(r.Query.Root)
+		rows := lineage.Of(r.Query.Root, func(scan *plan.Scan) lineage.Rows {
+			input := p.Scan(scan)
+			input.Retracts = input.Retracts && retracts(r)
+			return input
+		})
 		rows.Retracts = rows.Retracts && !r.pipe.HasClosedPeriods()
 		p.relations[r] = rows
 	}
 	return p
+}
+
+// hasAllRowsInState reports whether a table's state is sure to agree with its rows. That is not so for the rows of past
+// periods, which a repair or an import replaces without touching the state.
+func (c *catalog) hasAllRowsInState(r *relation) bool {
+	class := c.classes[r]
+	hasPeriods := class.Time.Column != "" || (class.Depends == ddl.OnOwnTime && class.Rows != ddl.OfPresent)
+	return !class.Windowed || !hasPeriods
 }
 
 // keyIn returns the device's key under the column names of a relation, or nil if the relation does not carry it.
@@ -96,13 +113,14 @@ func (e *Engine) Footprint(device Selector) (f Footprint) {
 		return f
 	}
 
+	certain := e.traceRetracting(device, e.cat.hasAllRowsInState)
 	for _, name := range e.cat.Readers(device.Name) {
 		r := e.cat.find(name)
 		if key := p.keyIn(r); key != nil {
 			f.Tables = append(f.Tables, Selector{r.Name, key})
 			f.Rows = append(f.Rows, p.deletions(r).Rows.Len)
 		}
-		if !p.relations[r].Separable() {
+		if !certain.relations[r].Separable() {
 			f.Mixed = append(f.Mixed, r.Name)
 		}
 		f.Held = f.Held || r.pipe.Holds(&p.Device)
@@ -121,7 +139,7 @@ func (e *Engine) Footprint(device Selector) (f Footprint) {
 }
 
 // Purge deletes a device by key: its state, result rows, alerts, and late or rejected readings. Rows of other devices
-// and the tables in Footprint.Mixed keep their values.
+// keep their values, and the tables in Footprint.Mixed must be recomputed.
 //
 // The next Apply completes the purge and emits the deletions. That entry must bring no readings, and must precede the
 // next snapshot. Earlier plans become outdated.

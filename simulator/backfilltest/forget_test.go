@@ -10,6 +10,7 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/deploy/dev/suite"
+	"signalbox/engine"
 	"signalbox/engine/ddl"
 )
 
@@ -226,4 +227,32 @@ func TestBackfillAndForgetAtLevel2(t *testing.T) {
 // forgetting returns the request to forget all data of a device.
 func forgetting(stream string, key map[string]string) catalog.ForgetRequest {
 	return catalog.ForgetRequest{Stream: stream, Key: key}
+}
+
+// An import or a repair replaces the old rows of a total, whose state then lacks what they were computed from.
+func TestForgetCorrectsTotalsOverReplacedPeriods(t *testing.T) {
+	s := afterWeekend(t, engine.Level, `
+CREATE STREAMING TABLE days AS SELECT date(time) AS d, bus, sum(passengers) AS passengers FROM STREAM bus GROUP BY 1, 2;
+CREATE STREAMING TABLE fleet AS SELECT d, sum(passengers) AS passengers FROM STREAM days GROUP BY d;
+CREATE STREAMING TABLE ever AS SELECT sum(passengers) AS passengers FROM STREAM fleet;
+CREATE STREAMING TABLE months AS SELECT year(d) AS y, month(d) AS m, sum(passengers) AS passengers FROM STREAM days GROUP BY 1, 2;
+CREATE STREAMING TABLE best AS SELECT d, bus, passengers FROM STREAM days
+  QUALIFY row_number() OVER (PARTITION BY d ORDER BY passengers DESC) = 1;`)
+	s.reading("b1", 20, 300)
+	s.reading("b2", 30, 4000)
+	s.wait(120)
+	s.hasPassengers("fleet", 4310)
+
+	for _, step := range []struct {
+		bus         string
+		total, best int
+	}{{"b0", 4300, 4000}, {"b2", 300, 300}} {
+		_, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": step.bus}))
+		s.must(err)
+		s.wait(120)
+		s.hasPassengers("fleet", step.total)
+		s.hasPassengers("ever", step.total)
+		s.hasPassengers("months", step.total)
+		s.hasPassengers("best", step.best)
+	}
 }
