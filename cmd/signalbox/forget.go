@@ -164,6 +164,9 @@ func printForgotten(w io.Writer, f *catalog.Forgotten, r api.ForgetRequest) {
 		if slices.Contains(f.Edited, kept.Table) {
 			why = "its query was edited; signalbox refresh applies the current one to older rows"
 		}
+		if slices.Contains(f.Closed, kept.Table) {
+			why = "its closed rows would also get late readings; signalbox refresh recomputes it with those"
+		}
 		if kept.Before == "" {
 			text.Fprintf(t, "! %s\tstill includes %s: %s\n", kept.Table, what, why)
 		} else {

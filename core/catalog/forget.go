@@ -53,6 +53,8 @@ type Forgotten struct {
 	// Restarted lists the tables whose OVER treats the device's next reading as its first, because history has no
 	// earlier one.
 	Restarted []string `json:"restarted,omitempty"`
+	// Closed lists the tables in Kept whose closed rows would get late readings if they were recomputed.
+	Closed []string `json:"closed,omitempty"`
 }
 
 // Kept is a table whose rows still include a forgotten device, because history cannot recompute them.
@@ -267,6 +269,7 @@ func (f *Forgotten) setTableLists(actions []recompute.Action) {
 	f.Kept = []Kept{}
 	f.Edited = nil
 	f.Restarted = nil
+	f.Closed = nil
 
 	for _, a := range actions {
 		if a.Kind != recompute.Skip && !slices.Contains(f.Recomputed, a.Name()) {
@@ -286,6 +289,9 @@ func (f *Forgotten) setTableLists(actions []recompute.Action) {
 		}
 		if a.Edited {
 			f.Edited = append(f.Edited, a.Name())
+		}
+		if a.StaysClosed {
+			f.Closed = append(f.Closed, a.Name())
 		}
 	}
 }

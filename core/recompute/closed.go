@@ -13,13 +13,13 @@ import (
 	"signalbox/engine"
 )
 
-// This file guards closed rows against imports. An import may add its own readings to them, once the user has confirmed
+// This file guards closed rows against jobs. An import may add its own readings to them, once the user has confirmed
 // that. Only a refresh may add the readings that came too late for them.
 
-// wouldReopen reports whether t is closed, and an import that counted all readings of a period would give it some that
-// it has left out.
+// wouldReopen reports whether t is closed, and a job that counted all readings of a period would give it some that it
+// has to leave out.
 func (p *planner) wouldReopen(t table, readings engine.Period) bool {
-	return p.Cause == job.Import && p.catalog.Traits(t.name).Closed && p.hasMissed(t, readings)
+	return (p.Cause == job.Import || p.Cause == job.Forget) && p.catalog.Traits(t.name).Closed && p.hasMissed(t, readings)
 }
 
 // skipIfReopening replaces the actions of a table, which begin at the index main, if their replay cannot leave out the
@@ -36,10 +36,12 @@ func (p *planner) skipIfReopening(t table, main int) {
 		return
 	}
 
-	format := func(t int64) string { return time.UnixMicro(t).UTC().Format(time.RFC3339) }
-	reason := fmt.Sprintf("its closed rows would also get readings that came too late for them. To add the imported "+
-		"readings and the late ones of their time, run signalbox refresh %s --from %s --to %s",
-		t.name, format(p.Range.From), format(p.Range.To+time.Second.Microseconds()-1))
+	reason := "its closed rows would also get readings that came too late for them"
+	if p.Cause == job.Import {
+		format := func(t int64) string { return time.UnixMicro(t).UTC().Format(time.RFC3339) }
+		reason += fmt.Sprintf(". To add the imported readings and the late ones of their time, run signalbox refresh "+
+			"%s --from %s --to %s", t.name, format(p.Range.From), format(p.Range.To+time.Second.Microseconds()-1))
+	}
 	p.actions = p.actions[:main]
 	p.skip(t, reason).StaysClosed = true
 }

@@ -123,7 +123,7 @@ type Action struct {
 	Edited bool
 	// Moved is set if rows stay because an earlier expression computed their time.
 	Moved bool
-	// StaysClosed is set if an import skips the table to keep late readings out of its closed rows.
+	// StaysClosed is set if the job skips the table to keep late readings out of its closed rows.
 	StaysClosed bool
 	// Imported is set if the action is for an imported range outside coverage.
 	Imported bool

@@ -300,3 +300,31 @@ func TestAnImportGivesClosedRowsNoLateReadings(t *testing.T) {
 		})
 	}
 }
+
+// withLateReading has a closed table, bills, that has counted 10 passengers of b0 and left out 300 of b1.
+func withLateReading(t *testing.T, sql string) *site {
+	s := afterWeekend(t, engine.Level, sql)
+	s.reading("b1", 20, 300)
+	s.wait(120)
+	s.hasPassengers("bills", 10)
+	return s
+}
+
+func TestAForgetGivesClosedRowsNoLateReadings(t *testing.T) {
+	for input, c := range map[string]struct {
+		passengers int
+		skipped    []string
+	}{"bus": {0, nil}, "x": {10, []string{"bills"}}} {
+		t.Run(input, func(t *testing.T) {
+			s := withLateReading(t, perMinute("x", "", "bus")+perMinute("bills", "OPTIONS (allowed_lateness '1 hour')", input))
+			done, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b0"}))
+			s.must(err)
+
+			s.hasPassengers("x", 300)
+			s.holds(fmt.Sprintf("(SELECT coalesce(sum(passengers), 0) FROM bills) = %d", c.passengers))
+			if !slices.Equal(done.Closed, c.skipped) || len(done.Kept) != len(c.skipped) {
+				t.Errorf("%+v", done)
+			}
+		})
+	}
+}
