@@ -203,6 +203,9 @@ func (c *Catalog) describe(p *engine.Plan, a *recompute.Action) {
 	if step.Effect == ddl.Recomputed && a.Loss != "" {
 		step.Lose(a.Loss)
 	}
+	if a.Reopens {
+		step.Lose("the values of closed rows, because this backfill also counts readings that came too late for them")
+	}
 
 	if a.UncertainUntil != 0 {
 		p.Warn(ddl.KindStreaming, a.Name(), "its rows before "+formatTime(a.UncertainUntil)+" may be partial, "+

@@ -140,6 +140,8 @@ func (c *Catalog) harmOfUpgrade(first, p *engine.Plan, b *backfill, table string
 		switch {
 		case a.Loss != "":
 			return a.Name() + " would lose " + a.Loss
+		case a.Reopens:
+			return "the closed rows of " + a.Name() + " would get readings that came too late for them"
 		case a.Kind != recompute.ReplaceState || a.Overlay || a.UncertainUntil != 0:
 			return "history covers only a part of the rows of " + a.Name()
 		case was.LacksBound:

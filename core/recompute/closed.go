@@ -19,7 +19,7 @@ import (
 // wouldReopen reports whether t is closed, and a job that counted all readings of a period would give it some that it
 // has to leave out.
 func (p *planner) wouldReopen(t table, readings engine.Period) bool {
-	return (p.Cause == job.Import || p.Cause == job.Forget) && p.catalog.Traits(t.name).Closed && p.hasMissed(t, readings)
+	return p.Cause != job.Refresh && p.catalog.Traits(t.name).Closed && p.hasMissed(t, readings)
 }
 
 // skipIfReopening replaces the actions of a table, which begin at the index main, if their replay cannot leave out the
@@ -44,6 +44,18 @@ func (p *planner) skipIfReopening(t table, main int) {
 	}
 	p.actions = p.actions[:main]
 	p.skip(t, reason).StaysClosed = true
+}
+
+// noteReopened marks the closed tables to which a backfill gives readings that they have left out. All its tables share
+// one replay, which sorts the readings that any of them has counted in a repair or a refresh.
+func (p *planner) noteReopened() {
+	for _, shared := range passes(p.actions, p.Cause) {
+		for i := range p.actions {
+			if a := &p.actions[i]; a.Kind == ReplaceState && !shared.RowsOnly {
+				a.Reopens = p.wouldReopen(table{name: a.Name()}, a.Read.Within(shared.Sorted))
+			}
+		}
+	}
 }
 
 // ClosedTables names the tables in which a planned import may change stored rows that are closed. devices has the values

@@ -125,6 +125,8 @@ type Action struct {
 	Moved bool
 	// StaysClosed is set if the job skips the table to keep late readings out of its closed rows.
 	StaysClosed bool
+	// Reopens is set if a backfill gives the table readings that came too late for its closed rows.
+	Reopens bool
 	// Imported is set if the action is for an imported range outside coverage.
 	Imported bool
 	// Unfinished is set if some later rows or state also stay as they are, because of a partition that is older than
@@ -183,7 +185,9 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 		if t.LacksBound && (r.Cause == job.Refresh || r.Cause == job.Repair) {
 			p.skipIfLossy(t, main)
 		}
-		p.skipIfReopening(t, main)
+		if r.Cause != job.Backfill {
+			p.skipIfReopening(t, main)
+		}
 		if r.Cause == job.Refresh && t.Moved.Until != 0 && p.Horizon != nil {
 			p.retime(t, main)
 		}
@@ -198,6 +202,9 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 		}
 	}
 
+	if r.Cause == job.Backfill {
+		p.noteReopened()
+	}
 	if p.limitedPasses && r.Cause != job.Backfill && r.Cause != job.Refresh {
 		p.narrowState()
 	}

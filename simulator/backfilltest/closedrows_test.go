@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/edge/wire"
 	"signalbox/engine"
@@ -324,6 +325,33 @@ func TestAForgetGivesClosedRowsNoLateReadings(t *testing.T) {
 			s.holds(fmt.Sprintf("(SELECT coalesce(sum(passengers), 0) FROM bills) = %d", c.passengers))
 			if !slices.Equal(done.Closed, c.skipped) || len(done.Kept) != len(c.skipped) {
 				t.Errorf("%+v", done)
+			}
+		})
+	}
+}
+
+func TestABackfillThatReopensClosedRowsIsALoss(t *testing.T) {
+	x, bills := perMinute("x", "", "bus"), perMinute("bills", "OPTIONS (allowed_lateness '1 hour')", "bus")
+	edited := func(sql string) string { return strings.Replace(sql, "GROUP BY", "WHERE bus <> 'test' GROUP BY", 1) }
+	for name, c := range map[string]struct{ sql, table string }{
+		"alone":                 {x + edited(bills), ""},
+		"with a repaired table": {edited(x) + edited(bills), "bills"},
+		"a new reader":          {edited(x) + bills + perMinute("copy", "", "bills"), "copy"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := withLateReading(t, x+bills)
+			a, err := s.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("q.sql", c.sql)}})
+			s.must(err)
+
+			for _, step := range a.Steps {
+				if step.Loses() != (step.Name == c.table) {
+					t.Errorf("%+v", step)
+				}
+			}
+			if c.table == "" {
+				s.hasPassengers("bills", 10)
+			} else {
+				s.hasPassengers(c.table, 310)
 			}
 		})
 	}
