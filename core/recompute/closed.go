@@ -11,6 +11,7 @@ import (
 
 	"signalbox/core/fsm/job"
 	"signalbox/engine"
+	"signalbox/engine/plan"
 )
 
 // This file guards closed rows against jobs. An import may add its own readings to them, once the user has confirmed
@@ -104,12 +105,38 @@ func closedRows(catalog *engine.Plan, r Request, t table) (rows engine.Backfill,
 	}
 
 	firstOpen := catalog.Refresh(t.name, r.Tables, horizonFrom(0), t.StateFrom, 0).From
+
+	// A column that is coarser than the periods, such as the year of a day, has that value in closed rows too.
+	last := lastClosedTime(catalog.Next.Find(t.name).Query, t.StateFrom, r.Range.From)
+	if last > 0 && catalog.Refresh(t.name, r.Tables, horizonFrom(0), last, 0).From == firstOpen {
+		firstOpen++
+	}
+
 	if t.Bounded {
 		rows.To = min(rows.To, firstOpen)
 	} else { // later rows build on the readings too
 		rows.To = firstOpen
 	}
 	return rows, rows.From < rows.To
+}
+
+// lastClosedTime returns an event time in the calendar period before that of the time open. It returns 0 if the query has
+// no such periods, or if the time from is not in an earlier period than open.
+func lastClosedTime(q *plan.Query, open, from int64) int64 {
+	all := plan.Aggregates(q.Root)
+	if len(all) != 1 || !all[0].Computed {
+		return 0
+	}
+
+	periodOf, step := all[0].Ends(), plan.Period(q.Root)
+	if periodOf(from) == periodOf(open) || step <= 0 {
+		return 0
+	}
+	last := open - step
+	for last > 0 && periodOf(last) == periodOf(open) {
+		last -= step
+	}
+	return last
 }
 
 // hasRows reports whether results.db has a row in a range and in some groups.

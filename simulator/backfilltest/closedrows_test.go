@@ -356,3 +356,19 @@ func TestABackfillThatReopensClosedRowsIsALoss(t *testing.T) {
 		})
 	}
 }
+
+func TestAnImportFindsClosedRowsByACoarseColumn(t *testing.T) {
+	for _, keys := range []string{"date(time) AS d", "year(time) AS y, month(time) AS m, day(time) AS d"} {
+		s := afterWeekend(t, engine.Level, "CREATE STREAMING TABLE bills OPTIONS (allowed_lateness '1 hour') AS SELECT "+
+			keys+", sum(passengers) AS passengers FROM STREAM bus WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY ALL;")
+		s.reading("b0", 3*secondsPerDay-10, 1)
+		s.wait(10)
+
+		for at, want := range map[int64][]string{siteStart: {"bills"}, s.clock - 2*3600e6: nil} {
+			a, err := s.Import(t.Context(), catalog.ImportRequest{Do: catalog.ImportPlan, Stream: "bus", From: at, To: at})
+			if err != nil || !slices.Equal(a.Closed, want) {
+				t.Errorf("%s, at %d: closed %v, want %v; %v", keys, at, a.Closed, want, err)
+			}
+		}
+	}
+}
