@@ -62,7 +62,7 @@ var operatorCases = []operatorCase{
 		query: "SELECT dev, sum(v)" + fromM + " GROUP BY dev, session_window(time, '1 minute')",
 		want:  "no $open above it, no $open below it, no repeats below it, no graft, has open windows, forgets"},
 	{op: "totalOp", stored: "*stream.totalOp", query: "SELECT sum(v) FROM (" + perDev + ")",
-		want: "no $open above it, no $open below it, no repeats below it"},
+		want: "no $open above it, no $open below it, no repeats below it, no graft"},
 	{op: "numberOp", stored: "numbers", query: "SELECT sum(v) FROM STREAM latest",
 		want: "no repeats below it"},
 	{op: "dedupOp", stored: "*stream.dedupOp", query: "SELECT dev, v FROM STREAM m DEDUP BY (dev, v)",

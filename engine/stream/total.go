@@ -550,7 +550,7 @@ func (o *totalOp) saveOrLoad(f *fields) {
 	o.p.res.Failed = o.p.res.Failed[:failed]
 }
 
-func (o *totalOp) traits() traits { return withState(o, openBlocks, graftSafe) }
+func (o *totalOp) traits() traits { return withState(o, openBlocks, graftUnsafe) }
 
 func (o *totalOp) storedName() string { return "*stream.totalOp" }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"signalbox/core/fsm"
+	"signalbox/engine"
 	"signalbox/internal/feature"
 	"signalbox/sinks/sqlite"
 )
@@ -137,4 +138,28 @@ func TestAnEditKeepsTheRowsWhoseInputHasExpired(t *testing.T) {
 	s.edit(strings.Replace(overCopy, "sum(passengers)", "sum(-passengers)", 1), "")
 	sameRows(t, "y", s.rows(totals), want)
 	s.holds("(SELECT min(t) FROM y WHERE p < 0) = TIMESTAMP '" + siteTime(70) + "'")
+}
+
+// The month is still open when one of its days has closed, so its state must get what corrects that day.
+func TestAnOpenTotalKeepsTheCorrectionsOfClosedDays(t *testing.T) {
+	for name, correct := range map[string]func(*site){
+		"repair": func(s *site) { s.reading("b1", 20, 1) },
+		"import": func(s *site) { s.load(trip("b1", "r0", 20, 21)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := afterWeekend(t, engine.Level, `
+CREATE STREAMING TABLE days AS SELECT date(time) AS d, bus, sum(passengers) AS passengers FROM STREAM bus GROUP BY 1, 2;
+CREATE STREAMING TABLE months AS SELECT date_trunc('MONTH', d) AS m, sum(passengers) AS passengers FROM STREAM days GROUP BY 1;
+CREATE STREAMING TABLE years AS SELECT year(d) AS y, bus, sum(passengers) AS passengers FROM STREAM days GROUP BY 1, 2;`)
+			s.reading("b1", 3*secondsPerDay-10, 100)
+			correct(s)
+			s.wait(120)
+			s.hasPassengers("months", 111)
+
+			s.reading("b1", 3*secondsPerDay+110, 1000)
+			s.wait(120)
+			s.hasPassengers("months", 1111)
+			s.hasPassengers("years", 1111)
+		})
+	}
 }
