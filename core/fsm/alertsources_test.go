@@ -98,6 +98,7 @@ func TestOnlyAFilterOnTheRulesColumnsClearsAnAlert(t *testing.T) {
 	const readings = "SELECT time, bus, n FROM STREAM door"
 	for query, want := range map[string][]string{
 		readings + " WHERE n >= 60":                                   nil,
+		readings + " WHERE n > 40 AND n IS NOT NULL":                  nil,
 		readings + " WHERE n > 40":                                    nil,
 		readings + " WHERE unix_seconds(time) % 1000 = 0 AND n >= 60": {"b0 firing"},
 		readings + " WATERMARK time DELAY OF INTERVAL 1 SECOND QUALIFY lag(time) OVER (PARTITION BY bus ORDER BY time) IS NULL": {"b0 firing"},
@@ -144,8 +145,10 @@ func TestAFilterInFromDoesNotHideTheEndOfAnAlert(t *testing.T) {
 		{"SELECT * FROM door WHERE n > 50 UNION ALL SELECT * FROM gps WHERE n > 50", "expr: n > 60", one},
 		{"SELECT * FROM filtered WHERE n > 50", "expr: n > 60", one},
 		{"SELECT * FROM latest WHERE n > 50", "expr: n > 60", one},
-		{"SELECT * FROM latest WHERE n > 50", "expr: n > 0", one},
-		{"SELECT * FROM totals WHERE n > 50", "expr: n > 0", one},
+		{"SELECT * FROM latest WHERE n > 50", "expr: 'true'", one},
+		{"SELECT * FROM totals WHERE n > 50", "expr: 'true'", one},
+		{"SELECT * FROM door WHERE n NOT BETWEEN 0 AND 50", "expr: n > 60", one},
+		{"SELECT time, bus, n + 1 AS m FROM door WHERE n + 1 IN (71, 72)", "expr: 'm IN (71, 72)'", one},
 		{"SELECT * FROM closed_windows WHERE n > 50", "expr: n > 60", one},
 		{"SELECT * FROM open_windows WHERE n > 50", "expr: n > 60", one},
 	} {
@@ -164,6 +167,51 @@ func TestAFilterInFromDoesNotHideTheEndOfAnAlert(t *testing.T) {
 				t.Errorf("%s, %v: %v", from, c, w.alerts)
 			}
 		}
+	}
+}
+
+// The filters leave out 0, which stands for a heartbeat or an invalid reading. They pass the readings that clear the alert.
+func TestAFilterThatPicksReadingsClearsNoAlert(t *testing.T) {
+	for _, c := range []struct{ source, where, expr string }{
+		{"door", "n IN (10, 70)", "n = 70"},
+		{"door", "n <> 0", "n > 60"},
+		{"door", "string(n) LIKE '_0'", "n > 60"},
+		{"door", "nullif(n, 0) IS NOT NULL", "n > 60"},
+		{"latest", "n <> 0", "n > 60"},
+		{"latest", "n > 0", "nullif(n, 0) > 60"},
+	} {
+		query := fmt.Sprintf("SELECT * FROM STREAM %s WHERE %s", c.source, c.where)
+		sources := []string{`"(` + query + `)"`}
+		if c.source == "door" {
+			sources = append(sources, "t")
+		}
+
+		for _, from := range sources {
+			w := sourceNetwork(t, engine.Level, latestCounts+"CREATE STREAMING TABLE t AS "+query,
+				fmt.Sprintf("by: [bus], for: 5s, from: %s, expr: '%s'", from, c.expr))
+			w.read(w.links[0], 70)
+			for range 10 {
+				w.read(w.links[0], 0)
+			}
+			w.expectActive(fmt.Sprint(from, c), "b0 firing")
+
+			w.read(w.links[0], 10)
+			w.expectActive(fmt.Sprint("after a normal reading: ", from, c))
+		}
+	}
+}
+
+// Even numbers stand for the readings of another channel.
+func TestAChannelThatTheRuleRepeatsStillPicksReadings(t *testing.T) {
+	const condition = "n % 2 = 1 AND n > 60"
+	const query = "SELECT * FROM STREAM door WHERE " + condition
+	for _, from := range []string{"t", `"(` + query + `)"`} {
+		w := sourceNetwork(t, engine.Level, "CREATE STREAMING TABLE t AS "+query, "by: [bus], for: 5s, from: "+from+", expr: "+condition)
+		for range 5 {
+			w.read(w.links[0], 71)
+			w.read(w.links[0], 10)
+		}
+		w.expectActive(from, "b0 firing")
 	}
 }
 
@@ -379,9 +427,8 @@ func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
 	w.entry(fsm.RaiseItem(engine.Level))
 	w.pass(25)
 	w.transitions = nil
-	for i, n := range []int64{80, 10, 90} {
-		w.read(w.links[i], n)
-	}
+	w.read(w.links[0], 80)
+	w.read(w.links[2], 90)
 	w.pass(25)
 
 	w.expectActive("after the rise", "b2 firing", "firing")
@@ -405,6 +452,46 @@ func TestASharedAlertIsHandedOverWhenTheLevelRises(t *testing.T) {
 
 	w.read(w.links[0], 70)
 	w.expectActive("in the next episode", "b0 firing", "b2 firing")
+}
+
+// An empty bus would have ended the shared alert and its acknowledgement, and the next full one would have notified.
+func TestASharedAlertHidesNoDeviceAfterAHealthyReading(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2}, {1, 0, 2}, {0, 2, 1}} {
+		w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", "from: door, expr: n >= 60")
+		w.read(w.links[0], 70)
+		w.entry(fsm.AlertActionItem(alert.Action{Do: alert.DoAck, By: "dispatcher", Match: []string{"alertname=High"}}))
+		w.entry(fsm.RaiseItem(engine.Level))
+		w.pass(25)
+
+		w.transitions = nil
+		for _, bus := range order {
+			w.read(w.links[bus], []int64{80, 10, 90}[bus])
+		}
+		w.pass(2)
+
+		w.expectActive(fmt.Sprint(order), "b2 firing", "firing")
+		told := slices.DeleteFunc(w.transitions, func(t alert.Transition) bool { return !t.Notifies() })
+		if len(told) != 1 || fmt.Sprint(told[0].Labels) != "[{bus b2}]" {
+			t.Errorf("%v: receivers hear of %+v", order, told)
+		}
+		for _, a := range w.engine.ActiveAlerts() {
+			if isShared := len(a.Labels) == 0; (a.Acked != nil) != isShared {
+				t.Errorf("%v: the acknowledgement of %v is %v", order, a.Labels, a.Acked)
+			}
+		}
+	}
+}
+
+func TestOnlyTheDeviceThatASharedAlertShowsContinuesIt(t *testing.T) {
+	w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", `from: door, expr: n >= 60, annotations: {summary: "{{ $labels.bus }}"}`)
+	w.read(w.links[0], 70)
+	w.entry(fsm.RaiseItem(engine.Level))
+	w.pass(25)
+
+	w.read(w.links[1], 10)
+	w.read(w.links[2], 90)
+	w.read(w.links[0], 70)
+	w.expectActive("after all three have reported", "b2 firing", "firing")
 }
 
 func TestASharedAlertKeepsLabelsThatShowItsDevice(t *testing.T) {

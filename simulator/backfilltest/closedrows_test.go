@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/edge/wire"
 	"signalbox/engine"
@@ -298,5 +299,76 @@ func TestAnImportGivesClosedRowsNoLateReadings(t *testing.T) {
 			s.refresh("bills", 30, 31)
 			s.hasPassengers("bills", 311)
 		})
+	}
+}
+
+// withLateReading has a closed table, bills, that has counted 10 passengers of b0 and left out 300 of b1.
+func withLateReading(t *testing.T, sql string) *site {
+	s := afterWeekend(t, engine.Level, sql)
+	s.reading("b1", 20, 300)
+	s.wait(120)
+	s.hasPassengers("bills", 10)
+	return s
+}
+
+func TestAForgetGivesClosedRowsNoLateReadings(t *testing.T) {
+	for input, c := range map[string]struct {
+		passengers int
+		skipped    []string
+	}{"bus": {0, nil}, "x": {10, []string{"bills"}}} {
+		t.Run(input, func(t *testing.T) {
+			s := withLateReading(t, perMinute("x", "", "bus")+perMinute("bills", "OPTIONS (allowed_lateness '1 hour')", input))
+			done, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b0"}))
+			s.must(err)
+
+			s.hasPassengers("x", 300)
+			s.holds(fmt.Sprintf("(SELECT coalesce(sum(passengers), 0) FROM bills) = %d", c.passengers))
+			if !slices.Equal(done.Closed, c.skipped) || len(done.Kept) != len(c.skipped) {
+				t.Errorf("%+v", done)
+			}
+		})
+	}
+}
+
+func TestABackfillThatReopensClosedRowsIsALoss(t *testing.T) {
+	x, bills := perMinute("x", "", "bus"), perMinute("bills", "OPTIONS (allowed_lateness '1 hour')", "bus")
+	edited := func(sql string) string { return strings.Replace(sql, "GROUP BY", "WHERE bus <> 'test' GROUP BY", 1) }
+	for name, c := range map[string]struct{ sql, table string }{
+		"alone":                 {x + edited(bills), ""},
+		"with a repaired table": {edited(x) + edited(bills), "bills"},
+		"a new reader":          {edited(x) + bills + perMinute("copy", "", "bills"), "copy"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := withLateReading(t, x+bills)
+			a, err := s.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("q.sql", c.sql)}})
+			s.must(err)
+
+			for _, step := range a.Steps {
+				if step.Loses() != (step.Name == c.table) {
+					t.Errorf("%+v", step)
+				}
+			}
+			if c.table == "" {
+				s.hasPassengers("bills", 10)
+			} else {
+				s.hasPassengers(c.table, 310)
+			}
+		})
+	}
+}
+
+func TestAnImportFindsClosedRowsByACoarseColumn(t *testing.T) {
+	for _, keys := range []string{"date(time) AS d", "year(time) AS y, month(time) AS m, day(time) AS d"} {
+		s := afterWeekend(t, engine.Level, "CREATE STREAMING TABLE bills OPTIONS (allowed_lateness '1 hour') AS SELECT "+
+			keys+", sum(passengers) AS passengers FROM STREAM bus WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY ALL;")
+		s.reading("b0", 3*secondsPerDay-10, 1)
+		s.wait(10)
+
+		for at, want := range map[int64][]string{siteStart: {"bills"}, s.clock - 2*3600e6: nil} {
+			a, err := s.Import(t.Context(), catalog.ImportRequest{Do: catalog.ImportPlan, Stream: "bus", From: at, To: at})
+			if err != nil || !slices.Equal(a.Closed, want) {
+				t.Errorf("%s, at %d: closed %v, want %v; %v", keys, at, a.Closed, want, err)
+			}
+		}
 	}
 }
