@@ -204,7 +204,7 @@ var infoByCode = map[Code]Info{
 	SourceFailing: {Class: Wrong, After: 5 * time.Minute,
 		Meaning: "Polls of a static table's source fail, so readings join outdated rows. It notifies after three" +
 			" failed polls and five minutes.",
-		Remedy:  "Remove the cause in the message. The poll is retried automatically."},
+		Remedy: "Remove the cause in the message. The poll is retried automatically."},
 	StateDiverged: {Class: Wrong, Kind: Event,
 		Meaning: "A node has computed other results from the log than the leader did, so one of the two is wrong.",
 		Remedy: "Keep all data directories, and run `signalbox debug` for a bug report. With three or more voters " +
