@@ -249,7 +249,7 @@ func bytesPerRow(rows *column.Batch) int {
 	const cellBytes = 8
 	stringBytes := 0
 	for _, c := range rows.Cols {
-		if c.Dict != nil {
+		if c != nil && c.Dict != nil {
 			for _, v := range c.Dict.Values {
 				stringBytes += len(v)
 			}
