@@ -290,23 +290,6 @@ func TestARevisionReplacesARowWhoseTimeWasEdited(t *testing.T) {
 	}
 }
 
-func TestReadingsWithOnlyADayStayPlain(t *testing.T) {
-	for query, plain := range map[string]bool{
-		"SELECT to_date(time) AS day, dev, kwh FROM STREAM m":                               true,
-		"SELECT date_trunc('hour', time) AS hour, dev, kwh FROM STREAM m":                   true,
-		"SELECT time, to_date(time) AS day, dev FROM STREAM m":                              false,
-		"SELECT to_date(time) AS day, dev, sum(kwh) AS kwh" + watermarked + "GROUP BY 1, 2": false,
-	} {
-		n := newNode(t, 0, "CREATE STREAMING TABLE t AS "+query)
-		n.prepare()
-		n.reading(epoch, "a", 1)
-		n.settle()
-		if columnar := n.state.tables["t"].columnar; columnar == plain {
-			t.Errorf("%s: stored in columns: %v", query, columnar)
-		}
-	}
-}
-
 func TestCompressAfterIsChecked(t *testing.T) {
 	const perReading = "AS SELECT * FROM STREAM m"
 	for _, c := range []struct {

@@ -118,6 +118,9 @@ func (s *Sink) dropChunk(tx *sql.Tx, blob int64) error {
 			if err != nil {
 				return err
 			}
+
+			// A fold that is under way may count on this partition to take the new revisions of a shared place.
+			t.folding = foldProgress{}
 			return errors.Join(t.savePartition(tx, left), s.recordLoss(tx, t, lost))
 		}
 

@@ -33,8 +33,8 @@ const (
 // foldProgress is the state of a fold that needs several transactions. It is not stored: the deltas stay until the fold
 // is complete, so starting again is harmless.
 type foldProgress struct {
-	deltas int   // how many of the oldest deltas are being folded; 0 if no fold has begun
-	from   int64 // the partitions that end before this place are revised
+	deltas int       // how many of the oldest deltas are being folded; 0 if no fold has begun
+	from   partition // the partitions that precede this one are revised
 }
 
 // reachOf returns the number of rows in the partitions that deltas may change.
@@ -144,7 +144,7 @@ const (
 func (c *chunkStore) fold(budget int, extent foldExtent) error {
 	t := c.table
 	if t.folding.deltas == 0 {
-		t.folding = foldProgress{deltas: c.foldable(), from: firstPlace}
+		t.folding = foldProgress{deltas: c.foldable(), from: firstPartition}
 	}
 	changes, err := c.readDeltas(t.deltas[:t.folding.deltas])
 	if err != nil {
@@ -167,7 +167,7 @@ func (c *chunkStore) fold(budget int, extent foldExtent) error {
 	if err := c.replaceDeltas(0, t.folding.deltas, changes, changes.order[folded:], newest.since); err != nil {
 		return err
 	}
-	return c.addPartitions(changes, changes.order[:folded], mayExtend)
+	return c.addPartitions(changes, changes.order[:folded])
 }
 
 // settledRows returns the number of changes without the newest 1/openShare. It includes all that do not follow the last
@@ -189,10 +189,10 @@ func (c *chunkStore) foldAtOnce(changes *changeSet) error {
 		}
 	}
 
-	if _, _, err := c.revisePartitions(changes, firstPlace, unlimited); err != nil {
+	if _, _, err := c.revisePartitions(changes, firstPartition, unlimited); err != nil {
 		return err
 	}
-	return c.addPartitions(changes, changes.order, mayExtend)
+	return c.addPartitions(changes, changes.order)
 }
 
 // foldable returns how many of the oldest deltas one fold takes, which bounds its memory.

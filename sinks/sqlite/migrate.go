@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/engine/column/text"
 	"signalbox/internal/feature"
 	"signalbox/sinks/row"
 )
@@ -17,7 +18,7 @@ import (
 // place:
 //
 //   - Below feature level 10, a row is plain unless a partition holds its place, as release 0.9.0 expects. Only tables
-//     with compress_after get partitions, and there are no deltas. See also staysPlain.
+//     with compress_after get partitions, and there are no deltas.
 //   - While it migrates, changes go to the columns. The node reads those plain rows that lie beyond layout.movedTo and
 //     are not newer than layout.migratesUpTo. A change deletes its plain row, or replaces it by a newer one.
 //   - Afterwards, the node reads only the columns.
@@ -38,21 +39,10 @@ func (s *Sink) storesColumns() bool {
 	return s.features == nil || s.features().Has(feature.ColumnarResults)
 }
 
-// coarsePeriod is the period from which the readings of one period may be too many for one partition.
-const coarsePeriod = 10 * time.Minute
-
-// staysPlain reports whether a table may have a row per reading whose only time is the hour, the day or the like. All
-// rows of such a period would have one place, and a partition cannot be split within a place.
-func (s *Sink) staysPlain(t *table) bool {
-	def, known := s.declared[strings.ToLower(t.name)]
-	isPerReading := !known || len(def.Key) == 0
-	return isPerReading && t.period >= coarsePeriod
-}
-
 // plainFormStep returns what a table that has not begun to migrate needs next, or nil.
 func (s *Sink) plainFormStep(ctx context.Context, t *table) (step, error) {
 	// The definitions say whether the plain table stays, so the migration waits for them.
-	if s.storesColumns() && s.prepared && !s.staysPlain(t) {
+	if s.storesColumns() && s.prepared {
 		// migratesUpTo must separate the rows that were written before the migration from all later ones.
 		if ahead, err := s.isAhead(t); err != nil || !ahead {
 			return func(tx *sql.Tx, _ *native) (int, error) { return 0, s.beginMigration(tx, t) }, err
@@ -165,6 +155,10 @@ func (t *table) deletePage(tx *sql.Tx, from, to cursor) error {
 	case to.placed && !t.byTime:
 		// These rows are spread over the whole table, so each would cost a page of the file. drainPlain deletes them.
 		return nil
+	case to.by != "" && from.by != "":
+		q := plainQuery{where: ownRows}
+		q.and(quote(t.time)+" = ? AND "+row.ID+" < ?", text.Timestamp(to.place), to.idPrefix())
+		return t.deletePlainWhere(tx, q)
 	case from.placed:
 		return t.deletePlainIn(tx, span{from.place, to.place - 1})
 	case to.placed:
@@ -173,14 +167,17 @@ func (t *table) deletePage(tx *sql.Tx, from, to cursor) error {
 
 	page := plainQuery{where: t.plainTimeless()}
 	page.and(row.ID+" BETWEEN ? AND ?", append([]byte{}, from.id...), to.id)
-	_, err := tx.Exec("DELETE FROM "+quote(t.plainName())+" WHERE "+page.where, page.args...)
-	return err
+	return t.deletePlainWhere(tx, page)
 }
 
 // deletePlainIn deletes the plain rows in a span. It leaves those of years outside 0 to 9999.
 func (t *table) deletePlainIn(tx *sql.Tx, places span) error {
 	q := plainQuery{where: ownRows}
 	q.and(t.plainBetween(places))
+	return t.deletePlainWhere(tx, q)
+}
+
+func (t *table) deletePlainWhere(tx *sql.Tx, q plainQuery) error {
 	_, err := tx.Exec("DELETE FROM "+quote(t.plainName())+" WHERE "+q.where, q.args...)
 	return err
 }
@@ -193,7 +190,7 @@ func (s *Sink) compresses(t *table) bool {
 // dueForCompression returns the span of the plain rows that are older than compress_after. It is empty while they wait
 // for further ones.
 func (s *Sink) dueForCompression(t *table) (span, error) {
-	if !s.compresses(t) || t.typeOf(t.time) != timestampText {
+	if !s.compresses(t) || t.oldestIsCrowded || t.typeOf(t.time) != timestampText {
 		return nowhere, nil
 	}
 
@@ -219,6 +216,10 @@ func (s *Sink) compress(ctx context.Context, tx *sql.Tx, t *table, old span) (in
 	if err != nil {
 		return 0, err
 	}
+	if next.rows.Len == 0 && next.next.by != "" {
+		t.oldestIsCrowded = true
+		return 0, nil
+	}
 	if next.rows.Len == 0 {
 		return 0, errors.New("its oldest plain rows include some that another program wrote: delete those")
 	}
@@ -227,7 +228,7 @@ func (s *Sink) compress(ctx context.Context, tx *sql.Tx, t *table, old span) (in
 	if err := t.deletePlainIn(tx, changes.spanOf(changes.order)); err != nil {
 		return 0, err
 	}
-	return next.rows.Len, c.addPartitions(changes, changes.order, mayExtend)
+	return next.rows.Len, c.addPartitions(changes, changes.order)
 }
 
 // decompress turns the oldest partition back into plain rows, below feature level 10.

@@ -48,7 +48,7 @@ func TestABackfillReplacesTheRowsOfATableThatGainedItsTime(t *testing.T) {
 	}
 }
 
-func TestPlainCopyHasAllRowsOfATableThatStaysPlain(t *testing.T) {
+func TestPlainCopyHasAllRowsOfATableWithACoarseTime(t *testing.T) {
 	for _, period := range []time.Duration{time.Minute, time.Hour} {
 		s := newStore(t, smallSizes)
 		s.opt.PlainCopy = true
@@ -71,51 +71,174 @@ func TestPlainCopyHasAllRowsOfATableThatStaysPlain(t *testing.T) {
 	}
 }
 
-// oneDay stores 20,000 rows of one day.
-func oneDay(s *store, def sinks.Table) {
+// crowdedSizes make a day of dayRows rows as large as 20 partitions.
+var crowdedSizes = chunkSizes{chunk: 100, perDevice: 10, minPartition: 200, maxPartition: 1000, maxBytes: 1 << 20,
+	fanIn: 16, step: 250}
+
+const dayRows = 20_000
+
+// daily is a table with a row per reading, whose only time is the day.
+func daily(dayType column.Type) sinks.Table {
+	def := perReading(column.Timestamp)
+	def.Schema.Fields[0].Type = dayType
+	def.EventTime = ddl.EventTime{Column: "day", Period: 24 * time.Hour}
+	def.FixedTime = dayType.Kind == column.Timestamp
+	return def
+}
+
+// writeDay stores dayRows rows of one day.
+func (s *store) writeDay(def sinks.Table) {
+	const commitRows = 250
 	s.must(s.Prepare(s.t.Context(), []sinks.Table{def}))
-	for commit := range uint64(20) {
+	for first := uint64(0); first < dayRows; first += commitRows {
 		b := sinks.Batch{Table: def}
-		for i := range uint64(1000) {
-			addRow(&b, commit*1000+i, false, column.I64(epoch/second/daySeconds), column.Str(fmt.Sprint("d", i%20)))
+		for id := first; id < first+commitRows; id++ {
+			day := column.I64(epoch)
+			switch def.Schema.Fields[0].Type.Kind {
+			case column.Date:
+				day = column.I64(epoch / second / daySeconds)
+			case column.Struct: // windows with one start and two ends
+				day = column.Datum{L: []column.Datum{day, column.I64(epoch + int64(1+id%2)*daySeconds*second)}}
+			}
+			addRow(&b, id, false, day, column.Str(fmt.Sprint("d", id%20)))
 		}
 		s.write(b)
 		s.settle()
 	}
 }
 
-func TestATableThatStaysPlainIsReadInParts(t *testing.T) {
-	s := newStore(t, defaultSizes)
-	def := perReading(column.Date)
-	def.EventTime = ddl.EventTime{Column: "day", Period: 24 * time.Hour}
-	oneDay(s, def)
+// checkSizes checks that queries and pages return a number of rows, and that no part or partition has many of them.
+func (s *store) checkSizes(def sinks.Table, rows int) {
+	s.t.Helper()
+	limit := 3 * s.sizes.maxPartition
+	for _, p := range s.state.tables["t"].partitions {
+		if p.rows > limit {
+			s.t.Errorf("a partition has %d rows", p.rows)
+		}
+	}
 
-	p := askAll(def)
-	var page, largest int
-	p.Use = func(part *column.Batch, _ []engine.RowID) bool { largest = max(largest, part.Len); return true }
-	s.must(s.History(p))
-
-	p.Use = func(part *column.Batch, _ []engine.RowID) bool { page += part.Len; return true }
-	_, err := s.StoredPage(p, 0, "", 100)
-	s.must(err)
-	if largest > 2*partRows || page > 2*partRows {
-		t.Errorf("a query gets %d rows at once, and a page of 100 has %d", largest, page)
+	readers := map[string]func(engine.Past) error{
+		"a query": s.History,
+		"a query for the newest rows": func(p engine.Past) error {
+			p.Time = "day"
+			p.Backwards = true
+			return s.History(p)
+		},
+		"a resend": func(p engine.Past) (err error) {
+			for end := (sinks.PageEnd{Position: "of another store"}); end.Position != "" && err == nil; {
+				end, err = s.StoredPage(p, 0, end.Position, 100)
+			}
+			return err
+		},
+	}
+	for name, read := range readers {
+		var total, largest int
+		distinct := map[engine.RowID]bool{}
+		p := askAll(def)
+		p.Use = func(part *column.Batch, ids []engine.RowID) bool {
+			total += part.Len
+			largest = max(largest, part.Len)
+			for _, id := range ids {
+				distinct[id] = true
+			}
+			return true
+		}
+		s.must(read(p))
+		if total != rows || len(distinct) != rows || largest > limit+partRows {
+			s.t.Errorf("%s gets %d rows with %d IDs, and %d at once; want %d rows", name, total, len(distinct), largest, rows)
+		}
 	}
 }
 
-func TestAnUpdatingTableWithOnlyADayIsNotRewritten(t *testing.T) {
-	sizes := defaultSizes
-	sizes.chunk = 100
-	sizes.minPartition = 1000
-	sizes.maxPartition = 1000
-	s := newStore(t, sizes)
-	def := perReading(column.Date)
-	def.AppendOnly = false
-	def.EventTime = ddl.EventTime{Column: "day", Period: 24 * time.Hour}
-	oneDay(s, def)
+func TestATableThatIsEditedToACoarseTimeIsStoredAndReadInParts(t *testing.T) {
+	timestamp := column.Of(column.Timestamp)
+	fine := perReading(column.Timestamp)
+	fine.Time = "day"
+	keyed := daily(timestamp)
+	keyed.Key = []string{"day", "dev"}
+	updating := daily(column.Of(column.Date))
+	updating.AppendOnly = false
 
-	if written := s.work.rowsWritten.Load(); written > 3*20_000 {
-		t.Errorf("%d rows were written for 20,000", written)
+	for name, c := range map[string]struct{ was, is sinks.Table }{
+		"no edit":            {daily(timestamp), daily(timestamp)},
+		"a rounded time":     {fine, daily(timestamp)},
+		"a lost key":         {keyed, daily(timestamp)},
+		"a gained time":      {perReading(column.Date), daily(column.Of(column.Date))},
+		"revisable rows":     {daily(column.Of(column.Date)), updating},
+		"a clock that stops": {fine, fine},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStore(t, crowdedSizes)
+			s.must(s.Prepare(t.Context(), []sinks.Table{c.was}))
+			s.writeDay(c.is)
+
+			if len(s.state.tables) != 1 || !s.state.tables["t"].columnar {
+				t.Fatal("the table was set aside, or is plain")
+			}
+			if written := s.work.rowsWritten.Load(); written > 3*dayRows {
+				t.Errorf("%d rows were written for %d", written, dayRows)
+			}
+			s.checkSizes(c.is, dayRows)
+		})
+	}
+}
+
+func TestAPlainDayIsReadAndMigratedInParts(t *testing.T) {
+	for _, dayType := range []column.Type{column.Of(column.Timestamp), column.Of(column.Date), windowType} {
+		t.Run(dayType.Kind.String(), func(t *testing.T) {
+			s := newStore(t, crowdedSizes)
+			s.level = plainLevel
+			def := daily(dayType)
+			s.writeDay(def)
+
+			// Compression cannot divide the day below feature level 10.
+			def.CompressAfter = time.Hour
+			s.must(s.Prepare(t.Context(), []sinks.Table{def}))
+			s.now += 2 * daySeconds * second
+			s.settle()
+			s.checkSizes(def, dayRows)
+
+			s.level = feature.NewestLevel
+			def.CompressAfter = 0
+			s.must(s.Prepare(t.Context(), []sinks.Table{def}))
+			for range 10 {
+				s.Maintain(t.Context())
+			}
+			if s.state.tables["t"].movedTo.by == "" {
+				t.Error("the migration is not within the day")
+			}
+			s.checkSizes(def, dayRows)
+
+			s.settle()
+			s.checkSizes(def, dayRows)
+
+			s.opt.PlainCopy = true
+			s.settle()
+			if s.shown() != fmt.Sprint(dayRows) {
+				t.Errorf("a new copy has %s rows", s.shown())
+			}
+		})
+	}
+}
+
+func TestThePagesOfADayReadItAFewTimes(t *testing.T) {
+	s := newStore(t, crowdedSizes)
+	def := daily(column.Of(column.Timestamp))
+	s.writeDay(def)
+
+	p := askAll(def)
+	p.Use = func(*column.Batch, []engine.RowID) bool { return true }
+	s.work.blobsRead.Store(0)
+	s.must(s.StoredRows(p, 0))
+	once := s.work.blobsRead.Swap(0)
+
+	for end := (sinks.PageEnd{Position: "of another store"}); end.Position != ""; {
+		var err error
+		end, err = s.StoredPage(p, 0, end.Position, 100)
+		s.must(err)
+	}
+	if read := s.work.blobsRead.Load(); read > 5*once {
+		t.Errorf("the pages read %d blobs, and one scan reads %d", read, once)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // Queries get rows ordered by place, device and ID, however they are stored, because first(), LIMIT and the rounding of
 // sums depend on the order. Chunks hold their rows by device, place and ID, so a stable sort by place restores that
-// order.
+// order. The exception is a crowded place; see scanorder.go.
 
 // devicePositions returns the positions of the device columns in stored rows.
 func (t *table) devicePositions() (positions []int) {

@@ -1,7 +1,9 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"math"
 	"slices"
@@ -22,20 +24,35 @@ import (
 type cursor struct {
 	id     []byte // unless placed is set, the last ID that was read
 	placed bool   // the plain rows without a time have been read
-	place  int64  // if so, the first place that has not
+	place  int64  // if so, the first place that has not been read completely
+
+	// by is set if that place is crowded, and so takes several pages. It names the column that divides the rows: the
+	// first half of row.ID, or row.Index. from is its first value that has not been read.
+	by   string
+	from int64
 }
 
-func (c *cursor) fields(f *codec.Fields) { f.Pass(&c.id, &c.placed, &c.place) }
+func (c *cursor) fields(f *codec.Fields) { f.Pass(&c.id, &c.placed, &c.place, &c.by, &c.from) }
+
+// hasPassed reports whether the cursor is within the place of a row, and beyond the first half of its ID.
+func (c *cursor) hasPassed(place, high int64) bool {
+	return c.by == row.ID && place == c.place && high < c.from
+}
+
+// idPrefix returns from as the first bytes of an ID; see appendID.
+func (c *cursor) idPrefix() []byte {
+	return binary.BigEndian.AppendUint64(nil, uint64(c.from^math.MinInt64))
+}
 
 // page is a result of scan.page.
 type page struct {
-	rows *column.Batch // stored rows, in order of place or ID
+	rows *column.Batch // stored rows
 	more bool          // other rows may follow
 	next cursor        // if so, where
 }
 
-// page returns the first rows from a cursor on. It ends after about limit rows, but never within a place, and reads the
-// partition in which it ends as far as possible.
+// page returns the first rows from a cursor on. It ends after about limit rows, and reads the partition in which it
+// ends as far as possible. A crowded place gets pages of its own, and the page before them may be empty.
 func (s *scan) page(ctx context.Context, start cursor, limit int) (page, error) {
 	defer s.close()
 	s.otherTime = 0 // cursors are places
@@ -59,6 +76,9 @@ func (s *scan) page(ctx context.Context, start cursor, limit int) (page, error) 
 		s.oldest = max(s.oldest, start.place)
 		s.resumes = true
 	}
+	if start.by != "" {
+		return s.pageWithin(ctx, start)
+	}
 	if err := s.open(ctx); err != nil {
 		return page{}, err
 	}
@@ -66,6 +86,12 @@ func (s *scan) page(ctx context.Context, start cursor, limit int) (page, error) 
 	out := page{rows: newRows(s.schema, s.wanted, 0)}
 	bytes := 0
 	err := s.eachStretch(func(r stretch) error {
+		if r.crowded {
+			out.more = true
+			out.next = cursor{placed: true, place: r.next, by: s.dividingColumn(), from: math.MinInt64}
+			return errEnough
+		}
+
 		appendRows(out.rows, r.rows.Pick(r.order))
 		bytes += len(r.order) * bytesPerRow(r.rows)
 		if r.more && (out.rows.Len >= limit || bytes >= s.sink.sizes.maxBytes) {
@@ -79,6 +105,80 @@ func (s *scan) page(ctx context.Context, start cursor, limit int) (page, error) 
 		err = nil
 	}
 	return out, err
+}
+
+// dividingColumn returns the column that divides a crowded place into pages. Either gives the right rows in any form of
+// the table, but plain rows are sorted by ID, and the partitions of a place fill in the order of the log.
+func (s *scan) dividingColumn() string {
+	if s.readsPlain {
+		return row.ID
+	}
+	return row.Index
+}
+
+// pageWithin returns the next rows of a crowded place, which are those with the lowest keys. The key of a row is its
+// value in the column start.by.
+func (s *scan) pageWithin(ctx context.Context, start cursor) (page, error) {
+	at := s.table.position(start.by)
+	if start.by == row.ID {
+		at = idHigh
+		s.fromID = start.idPrefix()
+	}
+	s.wanted[at] = true
+	s.span = s.intersect(span{start.place, start.place})
+	if err := s.open(ctx); err != nil {
+		return page{}, err
+	}
+
+	// The last key falls whenever the page gets too large. The filter lets the scan skip chunks.
+	last := int64(math.MaxInt64)
+	filter := between(at, column.BigInt, start.from, last)
+	filter.Nulls = start.from == math.MinInt64
+	s.filters = append(s.filters, filter)
+
+	out := page{rows: newRows(s.schema, s.wanted, 0), more: start.place < lastPlace}
+	out.next = cursor{placed: true, place: start.place + 1}
+	for len(s.pending) > 0 {
+		reader := s.pending[0].plain
+		r, err := s.loadNext()
+		if err := cmp.Or(err, s.checkInterrupt()); err != nil {
+			return page{}, err
+		}
+
+		keys := sortKeysOf(r.rows.Cols[at])
+		order := slices.DeleteFunc(r.order, func(i int32) bool { return keys[i] < start.from || keys[i] > last })
+		appendRows(out.rows, interned(r.rows, order))
+		if lowest, next, isCut := s.lowestKeys(out.rows, at); isCut {
+			out = page{rows: lowest, more: true, next: cursor{placed: true, place: start.place, by: start.by, from: next}}
+			last = next - 1
+			filter.Intervals[0].Hi = column.I64(last)
+		}
+
+		isSortedByKey := reader != nil && reader.ordered && s.fromID != nil
+		if isSortedByKey && !reader.done && keys[len(keys)-1] > last {
+			s.pending = slices.DeleteFunc(s.pending, func(src source) bool { return src.plain == reader })
+		}
+		s.recycle(r)
+	}
+	return out, nil
+}
+
+// lowestKeys cuts rows that are too many for a partition to about half that size. It keeps those with the lowest values
+// at a position, and returns the lowest value of the others.
+func (s *scan) lowestKeys(rows *column.Batch, position int) (lowest *column.Batch, next int64, isCut bool) {
+	most := s.sink.sizes.mostRows(rows)
+	if rows.Len <= most {
+		return nil, 0, false
+	}
+
+	keys := sortKeysOf(rows.Cols[position])
+	order := batch.AppendOrdinals(nil, rows.Len)
+	s.sorter.sort(order, keys)
+	n := wholePlaces(order, keys, max(1, most/2))
+	if n == rows.Len {
+		return nil, 0, false
+	}
+	return interned(rows, order[:n]), keys[order[n]], true
 }
 
 // pagePosition is the meaning of sinks.PageEnd.Position. A cursor fits only the stores that have the same time column

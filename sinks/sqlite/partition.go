@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -13,8 +14,9 @@ import (
 )
 
 // A partition holds the rows of a table within a span of places (see place.go), sorted by device and cut into chunks.
-// The spans of a table's partitions do not overlap, and each row is in at most one partition. Deltas have the same
-// format; see delta.go.
+// Each row is in at most one partition. The spans of a table's partitions do not overlap, except that one may begin at
+// the place where the one before it ends, if that place has had too many rows for one. Deltas have the same format; see
+// delta.go.
 //
 // Each column of a chunk is a blob of its own. A partition's directory lists its chunks with their statistics.
 const partitionTables = `
@@ -56,6 +58,11 @@ func (s chunkSizes) partitionRows(devices int) int {
 	return min(max(s.minPartition, s.perDevice*devices), s.maxPartition)
 }
 
+// mostRows returns the largest target size of a partition with rows like these.
+func (s chunkSizes) mostRows(rows *column.Batch) int {
+	return max(1, min(s.maxPartition, s.maxBytes/bytesPerRow(rows)))
+}
+
 // partition is a row of _signalbox_partitions, or the part of a delta that has the same meaning.
 type partition struct {
 	id int64
@@ -64,6 +71,11 @@ type partition struct {
 	// If trimmed is set, the rows with a time before expiredBefore have expired, and readers skip them.
 	trimmed       bool
 	expiredBefore int64
+}
+
+// comparePartitions is the order of table.partitions.
+func comparePartitions(a, b partition) int {
+	return cmp.Or(cmp.Compare(a.oldest, b.oldest), cmp.Compare(a.newest, b.newest), cmp.Compare(a.id, b.id))
 }
 
 func (p *partition) hasExpired(place int64) bool {
@@ -105,7 +117,7 @@ func (s *state) loadPartitions(db *sql.DB) error {
 	var orphans []partition
 	var p partition
 	var name string
-	const all = `SELECT id, name, oldest, newest, rows, trimmed FROM _signalbox_partitions ORDER BY oldest`
+	const all = `SELECT id, name, oldest, newest, rows, trimmed FROM _signalbox_partitions ORDER BY oldest, newest, id`
 	err := eachRow(db, all, []any{&p.id, &name, &p.oldest, &p.newest, &p.rows, &p.trimmed}, func() error {
 		p.expiredBefore = p.oldest
 		if t := s.tables[strings.ToLower(name)]; t != nil {
@@ -143,9 +155,19 @@ func (t *table) partitionsIn(s span) []partition {
 	return rest[:sort.Search(len(rest), func(i int) bool { return !rest[i].overlaps(s) })]
 }
 
+// sharesPlace reports whether another partition may have rows of the first or last place of p.
+func (t *table) sharesPlace(p partition) bool { return len(t.partitionsIn(p.span)) > 1 }
+
+// unlist removes a partition from t.partitions, if it is there.
+func (t *table) unlist(p partition) {
+	first, _ := t.partitionAt(p.oldest)
+	if i := slices.IndexFunc(t.partitions[first:], func(q partition) bool { return q.id == p.id }); i >= 0 {
+		t.partitions = slices.Delete(t.partitions, first+i, first+i+1)
+	}
+}
+
 func (t *table) dropPartition(tx *sql.Tx, p partition) error {
-	i, _ := t.partitionAt(p.oldest)
-	t.partitions = slices.Delete(t.partitions, i, i+1)
+	t.unlist(p)
 	return p.delete(tx.Exec)
 }
 
@@ -155,11 +177,10 @@ func (t *table) savePartition(tx *sql.Tx, p partition) error {
 		return t.dropPartition(tx, p)
 	}
 
-	if i, exists := t.partitionAt(p.oldest); exists {
-		t.partitions[i] = p
-	} else {
-		t.partitions = slices.Insert(t.partitions, i, p)
-	}
+	t.unlist(p)
+	i, _ := slices.BinarySearchFunc(t.partitions, p, comparePartitions)
+	t.partitions = slices.Insert(t.partitions, i, p)
+
 	_, err := tx.Exec(`INSERT OR REPLACE INTO _signalbox_partitions VALUES (?, ?, ?, ?, ?, ?)`,
 		p.id, t.name, p.oldest, p.newest, p.rows, p.trimmed)
 	return err

@@ -146,8 +146,8 @@ func (s *Sink) resizeCopy(tx *sql.Tx, t *table, copyFor time.Duration) error {
 // plain rows their converted values after a column edit.
 func (s *Sink) fillPlain(ctx context.Context, tx *sql.Tx, n *native, t *table) (int, error) {
 	from := t.filledTo
-	if t.columnar && from.placed && from.place >= firstTimed {
-		from.place = max(from.place, s.copyCutoff(t))
+	if cutoff := s.copyCutoff(t); t.columnar && from.placed && (span{firstTimed, cutoff - 1}).holds(from.place) {
+		from = cursor{placed: true, place: cutoff}
 	}
 	next, err := scanAll(s.chunksOf(tx, t)).page(ctx, from, s.sizes.step/fillShare)
 	if err != nil {
@@ -225,16 +225,10 @@ func (t *table) plainBetween(s span) (condition string, after, before any) {
 	return quote(t.time) + " > ? AND " + quote(t.time) + " < ?", t.textAfter(max(s.oldest, firstTime) - 1), t.textAfter(s.newest)
 }
 
-// readsPlainByID reports whether all plain rows are read like those without a time. Rows of one place are otherwise
-// read together, and a table that stays plain may have millions for one date.
-func (t *table) readsPlainByID() bool {
-	return t.time == "" || (!t.columnar && t.typeOf(t.time) != timestampText && t.period >= coarsePeriod)
-}
-
 // plainTimeless returns an SQL condition for the plain rows without a time.
 func (t *table) plainTimeless() string {
 	switch {
-	case t.readsPlainByID():
+	case t.time == "":
 		return "true"
 	case t.byTime:
 		return quote(t.time) + " = ''"

@@ -24,7 +24,7 @@ import (
 	"signalbox/sinks"
 )
 
-var propertySeeds = flag.Uint64("store-seeds", 14, "how many seeds TestTheStoreEqualsAMap runs")
+var propertySeeds = flag.Uint64("store-seeds", 28, "how many seeds TestTheStoreEqualsAMap runs")
 
 // tableKind says how the time of a row relates to its ID.
 type tableKind int
@@ -62,6 +62,10 @@ type trial struct {
 	def  sinks.Table
 	rows map[mapKey]mapRow
 
+	// If coarsens is set, edits round the time of new rows down to a period, and undo that. period is in µs, or 0.
+	coarsens bool
+	period   int64
+
 	// merge, if it is not nil, is called after each write.
 	merge func(*chunkStore) error
 	seen  map[string]bool // the states that the table has been in
@@ -74,6 +78,7 @@ func newTrial(t *testing.T, seed uint64) *trial {
 	if seed/uint64(tableKinds)%2 == 1 {
 		x.level = plainLevel
 	}
+	x.coarsens = seed/uint64(tableKinds)/2%2 == 1
 
 	x.def = readings(field("a", column.Double), field("b", column.Timestamp), field("c", column.String))
 	x.def.Retention = -1
@@ -90,17 +95,18 @@ func newTrial(t *testing.T, seed uint64) *trial {
 // define derives the rest of the definition from the names of the columns.
 func (x *trial) define() {
 	d := &x.def
+	period := time.Duration(x.period) * time.Microsecond
 	time, device := d.Schema.Fields[0].Name, d.Schema.Fields[1].Name
 	d.Device = []string{device}
 	d.FixedTime = x.kind == timeInKey || x.kind == fixedTime
 	d.Key, d.Time, d.EventTime = nil, "", ddl.EventTime{}
-	if x.kind == timeInKey || x.kind == dateInKey || x.kind == windowInKey {
+	if x.kind == timeInKey || x.kind == windowInKey || (x.kind == dateInKey && period == 0) {
 		d.Key = []string{time, device}
 	}
-	if d.FixedTime {
+	if d.FixedTime && period == 0 {
 		d.Time = time
 	} else if x.kind != noTime && x.kind != lateTime {
-		d.EventTime.Column = time
+		d.EventTime = ddl.EventTime{Column: time, Period: period}
 	}
 	x.must(x.Prepare(x.t.Context(), []sinks.Table{*d}))
 }
@@ -116,6 +122,10 @@ func (x *trial) tick() int64 {
 func (x *trial) randomTime() int64 { return x.now - x.rng.Int64N(1+x.rng.Int64N(60))*x.tick() }
 
 func (x *trial) timeValue(at int64) column.Datum {
+	if x.period > 0 {
+		at -= at % x.period
+	}
+
 	switch x.kind {
 	case dateInKey:
 		return column.I64(at / (24 * 3600 * second))
@@ -148,7 +158,7 @@ func (x *trial) randomChanges() sinks.Batch {
 		if onlyNew {
 			at = x.now
 		}
-		id := uint64(at) + uint64(n)
+		id := uint64(at) + uint64(n) + uint64(min(x.period, 1))<<60 // an edit changes the IDs
 		if x.kind == changingTime || x.kind == noTime || x.kind == lateTime {
 			id = x.rng.Uint64N(150)
 		}
@@ -205,7 +215,7 @@ func (x *trial) send(batches ...sinks.Batch) {
 
 	maps.DeleteFunc(x.rows, func(_ mapKey, r mapRow) bool {
 		at, timed := x.timeOf(r)
-		return timed && x.def.Retention > 0 && at < x.now-x.def.Retention.Microseconds()
+		return timed && x.def.Retention > 0 && at < x.now-x.def.Retention.Microseconds()-x.period
 	})
 	if x.merge != nil {
 		x.must(x.inTransaction(func(tx *sql.Tx) error { return x.merge(x.chunksOf(tx, x.state.tables["t"])) }))
@@ -285,6 +295,16 @@ func (x *trial) maintainBriefly() {
 func (x *trial) step(number int) error {
 	if number == 20 {
 		x.level = feature.NewestLevel
+	}
+	if x.coarsens && (number == 4 || number == 40 || number == 50) {
+		x.period = 20*x.tick() - x.period
+		x.define()
+
+		// Crowd a place, with more rows than the first part that is read of a plain table.
+		for range 20 {
+			x.now += x.tick()
+			x.send(x.randomChanges(), x.randomChanges())
+		}
 	}
 	if number == 45 && x.kind == lateTime {
 		x.settle()
@@ -390,10 +410,36 @@ func (x *trial) lines(rows []mapRow) (lines []string) {
 	return lines
 }
 
+// sortCrowded sorts the lines of each place that has more rows than a partition, because their order is not defined.
+// It reports whether there is such a place.
+func (x *trial) sortCrowded(lines []string, places map[string]int64) (found bool) {
+	for len(lines) > 0 {
+		n := 1
+		for n < len(lines) && places[lines[n]] == places[lines[0]] {
+			n++
+		}
+		if n > x.sizes.maxPartition {
+			slices.Sort(lines[:n])
+			found = true
+		}
+		lines = lines[n:]
+	}
+	return found
+}
+
 // checkRows compares the answer to a request with the map.
 func (x *trial) checkRows(p engine.Past) error {
 	rows := x.expected(p)
 	got, want := x.read(p), x.lines(rows)
+
+	places := map[string]int64{}
+	for i, r := range rows {
+		at, timed := x.timeOf(r)
+		if !timed {
+			at += int64(r.index)
+		}
+		places[want[i]] = at
+	}
 
 	// Plain rows without a time, or beyond the year 9999, may come in another order.
 	if x.state.tables["t"].hasUnmovedRows() {
@@ -408,6 +454,9 @@ func (x *trial) checkRows(p engine.Past) error {
 		slices.SortStableFunc(got, oddLast)
 		slices.SortStableFunc(want, oddLast)
 	}
+
+	x.sortCrowded(got, places)
+	isCrowded := x.sortCrowded(want, places)
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("%+v: %s", p, firstDifference(got, want))
 	}
@@ -415,7 +464,7 @@ func (x *trial) checkRows(p engine.Past) error {
 	if counted := x.count(p); counted != len(want) {
 		return fmt.Errorf("%+v: %d rows are counted, want %d", p, counted, len(want))
 	}
-	if p.Time == "" || p.Backwards {
+	if p.Time == "" || p.Backwards || isCrowded {
 		return nil
 	}
 
@@ -556,6 +605,8 @@ func (x *trial) check() error {
 	x.seen["deltas over partitions"] = x.seen["deltas over partitions"] || (len(t.deltas) > 1 && len(t.partitions) > 1)
 	x.seen["migration"] = x.seen["migration"] || (t.migrating && t.movedTo.placed)
 	x.seen["filling"] = x.seen["filling"] || (t.filling && t.filledTo.placed)
+	x.seen["shared place"] = x.seen["shared place"] || slices.ContainsFunc(t.partitions, t.sharesPlace)
+	x.seen["migration within a place"] = x.seen["migration within a place"] || (t.migrating && t.movedTo.by != "")
 
 	// A visible plain table is always complete, unless compress_after may have limited it.
 	from := int64(lastPlace)
@@ -581,7 +632,7 @@ func (x *trial) run() error {
 }
 
 // TestTheStoreEqualsAMap covers revisions, deletions, late rows, merges, expiry, forget, edits, power cuts, the
-// migration and the plain copy.
+// migration, the plain copy and coarse times.
 func TestTheStoreEqualsAMap(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range *propertySeeds {

@@ -15,11 +15,14 @@ import (
 // searchShare is how many rows can be searched for their IDs with the effort of writing one.
 const searchShare = 32
 
-// revisePartitions removes the changed rows from the partitions that end at or after a place, and adds the new
-// revisions that fall into their spans. Once the effort exceeds a budget, it returns the place at which to continue.
-func (c *chunkStore) revisePartitions(changes *changeSet, from int64, budget int) (next int64, done bool, err error) {
+// firstPartition precedes all partitions.
+var firstPartition = partition{span: span{firstPlace, firstPlace}}
+
+// revisePartitions removes the changed rows from the partitions that do not precede from, and adds the new revisions
+// that fall into their spans. Once the effort exceeds a budget, it returns the partition at which to continue.
+func (c *chunkStore) revisePartitions(changes *changeSet, from partition, budget int) (next partition, done bool, err error) {
 	if len(c.table.partitions) == 0 {
-		return 0, true, nil
+		return partition{}, true, nil
 	}
 
 	reach := changes.spanOf(changes.order)
@@ -30,27 +33,50 @@ func (c *chunkStore) revisePartitions(changes *changeSet, from int64, budget int
 	}
 
 	// The list is a copy, because partitions may be dropped or split.
-	for _, p := range slices.Clone(c.table.partitionsIn(reach.intersect(span{from, lastPlace}))) {
+	reached := slices.Clone(c.table.partitionsIn(reach))
+	first, _ := slices.BinarySearchFunc(reached, from, comparePartitions)
+	var r revision
+	for i := first; i < len(reached); i++ {
+		p := reached[i]
 		if c.effort > budget {
-			return p.oldest, false, nil
+			return p, false, nil
 		}
 
-		r := revision{changes: changes, own: within(changes.order, changes.places, p.span)}
+		own := within(changes.order, changes.places, p.span)
 		switch {
 		case changes.moves && c.table.mayMoveFrom(p.span):
-			r.replaced = moved
-			r.searched = everywhere
-		case len(r.own) > 0:
-			r.replaced = c.keysOf(changes, r.own)
-			r.searched = changes.spanOf(r.own)
-		default:
+			r = revision{changes: changes, replaced: moved, searched: everywhere}
+		case len(own) == 0:
 			continue
+		case r.replaced == nil || r.searched != changes.spanOf(own): // the partitions of one place search for the same rows
+			r = revision{changes: changes, replaced: c.keysOf(changes, own), searched: changes.spanOf(own)}
 		}
-		if err := c.revise(p, r); err != nil {
-			return 0, false, err
+
+		// Of the partitions that share a place, the last one gets its new revisions.
+		r.own = own
+		if i+1 < len(reached) {
+			r.own = own[:len(own)-len(within(own, changes.places, reached[i+1].span))]
+		}
+		if err := c.reviseOrOverflow(p, r); err != nil {
+			return partition{}, false, err
 		}
 	}
-	return 0, true, nil
+	return partition{}, true, nil
+}
+
+// reviseOrOverflow is revise, but if a partition of a single place is full, the new revisions start another one.
+func (c *chunkStore) reviseOrOverflow(p partition, r revision) error {
+	mayOverflow := c.table.columnar && p.oldest == p.newest && len(r.own) > 0
+	if !mayOverflow || p.rows+len(r.own) <= c.sink.sizes.mostRows(r.changes.rows) {
+		return c.revise(p, r)
+	}
+
+	added := slices.DeleteFunc(slices.Clone(r.own), r.changes.isDeletion)
+	r.own = nil
+	if err := c.revise(p, r); err != nil {
+		return err
+	}
+	return c.createPartitions(r.changes, added, noExtension)
 }
 
 func (c *chunkStore) keysOf(changes *changeSet, order []int32) *keySet {
@@ -64,7 +90,7 @@ func (c *chunkStore) keysOf(changes *changeSet, order []int32) *keySet {
 // revision describes the changes to one partition.
 type revision struct {
 	changes  *changeSet
-	own      []int32 // the changes that fall into its span
+	own      []int32 // the changes whose new revisions it gets
 	replaced *keySet // the rows to remove; nil if there are none
 	searched span    // where those may be
 }
@@ -99,7 +125,7 @@ func (c *chunkStore) revise(p partition, r revision) error {
 		return err
 	}
 
-	// Split a partition that has grown too large. Rows that share one place cannot be split.
+	// Split a partition that has grown too large. One of a single place overflows instead.
 	bytes, err := c.storedBytes(p)
 	tooLarge := p.rows > 2*c.sink.sizes.maxPartition || bytes > 2*c.sink.sizes.maxBytes
 	if err == nil && tooLarge && p.oldest < p.newest {
@@ -217,21 +243,34 @@ const (
 )
 
 // addPartitions stores those of some changes that are no deletions, and that no partition holds.
-func (c *chunkStore) addPartitions(changes *changeSet, order []int32, extend extension) error {
+func (c *chunkStore) addPartitions(changes *changeSet, order []int32) error {
 	order = slices.DeleteFunc(slices.Clone(order), func(i int32) bool {
 		_, held := c.table.partitionAt(changes.places[i])
 		return held || changes.isDeletion(i)
 	})
+	return c.createPartitions(changes, order, mayExtend)
+}
+
+// createPartitions stores rows, which are sorted by place and ID, in partitions of the usual size.
+func (c *chunkStore) createPartitions(changes *changeSet, order []int32, extend extension) error {
 	if len(order) == 0 {
 		return nil
 	}
 
-	target := max(1, min(c.sink.sizes.partitionRows(changes.devices().count), c.sink.sizes.maxBytes/bytesPerRow(changes.rows)))
+	most := c.sink.sizes.mostRows(changes.rows)
+	target := min(c.sink.sizes.partitionRows(changes.devices().count), most)
 	for len(order) > 0 {
 		// Cut the rows that fit one span into partitions of equal size, so that no small one is left over.
 		fitting := within(order, changes.places, c.roomFrom(changes.places[order[0]]))
-		next := fitting[:wholePlaces(fitting, changes.places, len(fitting)/max(1, len(fitting)/target))]
-		order = order[len(next):]
+		share := len(fitting) / max(1, len(fitting)/target)
+		size := wholePlaces(fitting, changes.places, share)
+
+		// Cut within a place that has too many rows. Release 0.9.0 could not read that.
+		if c.table.columnar && size > 2*most {
+			size = max(share, most)
+		}
+		next := order[:size]
+		order = order[size:]
 
 		if extend == mayExtend {
 			extended, err := c.extendPrevious(changes, next, target)
@@ -273,11 +312,12 @@ func (c *chunkStore) longestFrom(place int64) span {
 	return span{place, lastPlace}
 }
 
-// roomFrom returns the longest span for a new partition that begins at a place, which no partition holds.
+// roomFrom returns the longest span for a new partition that begins at a place.
 func (c *chunkStore) roomFrom(place int64) span {
 	room := c.longestFrom(place)
-	if next, _ := c.table.partitionAt(place); next < len(c.table.partitions) {
-		room.newest = min(room.newest, c.table.partitions[next].oldest-1)
+	all := c.table.partitions
+	if next := sort.Search(len(all), func(i int) bool { return all[i].oldest > place }); next < len(all) {
+		room.newest = min(room.newest, all[next].oldest-1)
 	}
 	return room
 }
@@ -288,8 +328,8 @@ const smallShare = 4
 // extendPrevious adds new rows to the partition before them, if that avoids a small partition.
 func (c *chunkStore) extendPrevious(changes *changeSet, order []int32, target int) (extended bool, err error) {
 	added := changes.spanOf(order)
-	next, _ := c.table.partitionAt(added.oldest)
-	if next == 0 {
+	next, held := c.table.partitionAt(added.oldest)
+	if next == 0 || held {
 		return false, nil
 	}
 	p := c.table.partitions[next-1]
@@ -331,5 +371,5 @@ func (c *chunkStore) repartition(p partition, unwanted rowTest) error {
 	kept := slices.DeleteFunc(slices.Clone(all.order), func(i int32) bool {
 		return p.hasExpired(all.places[i]) || (unwanted != nil && unwanted(all.rows, int(i)))
 	})
-	return c.addPartitions(all, kept, noExtension)
+	return c.createPartitions(all, kept, noExtension)
 }

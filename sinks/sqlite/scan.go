@@ -46,6 +46,8 @@ type scan struct {
 
 	// resumes is set if the span begins at a cursor. Otherwise the filters reject all timed rows outside it.
 	resumes bool
+	// fromID is set if the span is one place, whose plain rows are read in order of ID, beginning with this prefix.
+	fromID []byte
 
 	readsPlain, readsColumns bool
 

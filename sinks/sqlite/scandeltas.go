@@ -97,7 +97,7 @@ func (s *scan) mayBeHidden(src *source) bool {
 // mayTie reports whether another source may have rows with the same place as those of src. Below feature level 10,
 // plain rows never share a place with a partition.
 func (s *scan) mayTie(src *source) bool {
-	if s.otherTime != 0 {
+	if s.otherTime != 0 || (src.rank == 0 && s.table.sharesPlace(src.partition)) {
 		return true
 	}
 	meetsOlder := src.rank > 0 && len(s.overlay.places[src.rank-1]) > 0

@@ -61,7 +61,7 @@ func (s *scan) skipInnerChunks() error {
 // leaves out the chunks whose dictionary does not tell which devices have selected rows, so those chunks are always
 // read.
 func (s *scan) listDevices(p *source, device int, found *deviceChunks) error {
-	if !p.isTimed() || !s.hasOnlyCurrentRows(p) {
+	if !p.isTimed() || !s.hasOnlyCurrentRows(p) || s.table.sharesPlace(p.partition) {
 		return nil
 	}
 	d, chunks, err := s.candidates(p)

@@ -11,6 +11,9 @@ import (
 // This file is the part of a scan (see scan.go) that brings the rows of overlapping sources into one order. It reads the
 // sources in the order in which they begin. After each, it passes on the rows that precede the next one. Partitions do
 // not overlap, so memory holds one partition and the deltas that overlap it.
+//
+// A place is crowded if the scan finds more rows there than a partition has. Its rows are passed on source by source,
+// so their order among each other depends on how they are stored.
 
 // source is a partition, a delta or a range of plain rows that a scan has yet to read.
 type source struct {
@@ -107,6 +110,9 @@ type stretch struct {
 	run
 	more bool  // other rows may follow
 	next int64 // if so, none of them precedes this place
+
+	// crowded is set if the rows are some of those of the crowded place next.
+	crowded bool
 }
 
 // beginning returns the place at which the scan enters a source.
@@ -129,12 +135,16 @@ func (s *scan) eachStretch(use func(stretch) error) error {
 	slices.SortStableFunc(s.pending, s.compareSources)
 
 	var open []run
+	crowded := nowhere
 	for len(s.pending) > 0 {
 		loaded, err := s.loadNext()
 		if err != nil {
 			return err
 		}
 		open = append(open, loaded)
+		if err := s.passCrowded(open, crowded, use); err != nil {
+			return err
+		}
 
 		out := stretch{more: len(s.pending) > 0}
 		if out.more {
@@ -161,6 +171,38 @@ func (s *scan) eachStretch(use func(stretch) error) error {
 			}
 			return len(r.order) == 0
 		})
+		if next := (span{out.next, out.next}); s.isCrowded(open, next) {
+			crowded = next
+		}
+	}
+	return nil
+}
+
+// isCrowded reports whether runs have more rows at a place than a partition has.
+func (s *scan) isCrowded(runs []run, place span) bool {
+	rows, bytes := 0, 0
+	for _, r := range runs {
+		if n := len(within(r.order, r.places, place)); n > 0 {
+			rows += n
+			bytes += n * bytesPerRow(r.rows)
+		}
+	}
+	return rows > s.sink.sizes.maxPartition || bytes > s.sink.sizes.maxBytes
+}
+
+// passCrowded removes the rows of a crowded place from each run, and passes them to use.
+func (s *scan) passCrowded(runs []run, place span, use func(stretch) error) error {
+	for i, r := range runs {
+		rest := r.order
+		r.order = slices.Clone(within(rest, r.places, place))
+		if len(r.order) == 0 {
+			continue
+		}
+
+		runs[i].order = slices.DeleteFunc(rest, func(i int32) bool { return place.holds(r.places[i]) })
+		if err := use(stretch{run: r, more: true, next: place.oldest, crowded: true}); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -180,7 +222,9 @@ func (s *scan) loadNext() (r run, err error) {
 	r.places = s.table.places(r.rows)
 	r.order = batch.AppendOrdinals(nil, r.rows.Len)
 	if unmoved := s.plainSpan(); src.plain != nil {
-		r.order = slices.DeleteFunc(r.order, func(i int32) bool { return !unmoved.holds(r.places[i]) })
+		r.order = slices.DeleteFunc(r.order, func(i int32) bool {
+			return !unmoved.holds(r.places[i]) || s.table.movedTo.hasPassed(r.places[i], r.rows.Cols[idHigh].I64[i])
+		})
 	}
 
 	if s.otherTime != 0 {
@@ -272,7 +316,8 @@ func (s *scan) interleave(runs []run) run {
 	return all
 }
 
-// emitStretch gives the rows of a stretch to the reader, in parts that do not separate the rows of one time.
+// emitStretch gives the rows of a stretch to the reader, in parts that do not separate the rows of one time, unless
+// that is crowded.
 func (s *scan) emitStretch(r stretch) error {
 	order := r.order
 	if s.request.Backwards {
@@ -282,7 +327,7 @@ func (s *scan) emitStretch(r stretch) error {
 	part := newRows(s.schema, s.wanted, 0)
 	for len(order) > 0 {
 		part.Len = min(partRows, len(order))
-		if r.places[order[part.Len-1]] >= firstTimed {
+		if !r.crowded && r.places[order[part.Len-1]] >= firstTimed {
 			part.Len = wholePlaces(order, r.places, partRows)
 		}
 

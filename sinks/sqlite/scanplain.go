@@ -2,6 +2,8 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
+	"fmt"
 	"slices"
 
 	"signalbox/engine/batch"
@@ -28,7 +30,7 @@ func (s *scan) openPlain(ctx context.Context) error {
 	if s.readsPlain && s.otherTime != 0 {
 		return s.openPlainByOtherTime(ctx)
 	}
-	if !s.readsPlain || t.readsPlainByID() || wanted.isEmpty() {
+	if !s.readsPlain || t.time == "" || wanted.isEmpty() {
 		return nil
 	}
 
@@ -44,9 +46,34 @@ func (s *scan) openPlain(ctx context.Context) error {
 	if wanted.isEmpty() {
 		return nil
 	}
+	if s.fromID != nil {
+		return s.openPlainFromID(ctx, wanted)
+	}
 	sorted.and(t.plainBetween(wanted))
 	sorted.order = s.orderBy(t.time)
 	return s.addPlain(ctx, sorted, wanted, firstPart)
+}
+
+// openPlainFromID adds the plain rows of one place from scan.fromID on. SQLite can seek an ID only within one value of
+// the time column, and windows with the same start may have several, so each value becomes a source.
+func (s *scan) openPlainFromID(ctx context.Context, place span) error {
+	t := s.table
+	inPlace, after, before := t.plainBetween(place)
+	nextValue := fmt.Sprintf("SELECT min(%s) FROM %s WHERE %s", quote(t.time), quote(t.plainName()), inPlace)
+	for {
+		var value sql.NullString
+		if err := s.tx.QueryRowContext(ctx, nextValue, after, before).Scan(&value); err != nil || !value.Valid {
+			return err
+		}
+		after = value.String
+
+		q := s.plainQuery()
+		q.and(quote(t.time)+" = ? AND "+row.ID+" >= ?", value.String, s.fromID)
+		q.order = row.ID
+		if err := s.addPlain(ctx, q, place, firstPart); err != nil {
+			return err
+		}
+	}
 }
 
 // openPlainByOtherTime adds all plain rows to the pending sources. SQLite sorts them, on disk if necessary.

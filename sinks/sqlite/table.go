@@ -60,13 +60,17 @@ type table struct {
 
 	layout
 	savedLayout string      // the encoded layout that is in the database
-	partitions  []partition // oldest first
+	partitions  []partition // see comparePartitions
 	deltas      []delta     // by sequence
 
 	// The other fields are not stored.
 
 	folding   foldProgress
 	trimmedAt time.Time // when the plain copy last had no rows that were too old
+
+	// oldestIsCrowded is set below feature level 10 if the oldest plain rows are too many for one partition, and have
+	// the same time. Compression then waits for the migration, which can divide them.
+	oldestIsCrowded bool
 }
 
 // load creates the sink's own tables where they are missing, and reads the state that earlier transactions left.
@@ -377,7 +381,7 @@ func (s *Sink) indexTime(tx *sql.Tx, t *table) error {
 
 // create adds a table in the form that the feature level allows.
 func (s *Sink) create(tx *sql.Tx, t *table) error {
-	t.columnar = s.storesColumns() && !s.staysPlain(t)
+	t.columnar = s.storesColumns()
 	t.plain = plainAbsent
 	if t.columnar {
 		t.copyFor = s.wantedCopy(t)

@@ -165,6 +165,6 @@ func (s *Sink) writeChanges(tx *sql.Tx, n *native, t *table, changes *changeSet)
 	if t.columnar {
 		return c.store(changes)
 	}
-	_, _, err := c.revisePartitions(changes, firstPlace, unlimited)
+	_, _, err := c.revisePartitions(changes, firstPartition, unlimited)
 	return err
 }
