@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math"
+	"slices"
 
 	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
@@ -45,6 +46,9 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 	part := beginningAt(from)
 	complete := all.Start == coverage.Complete
 
+	isPartial := func(x *relation) bool { return x.missesUpTo() != 0 }
+	beganLater := r.Since != 0 && slices.ContainsFunc(p.next.tablesBelow(r), isPartial)
+
 	out := Refresh{Table: r.Name}
 	// ordinal is the column that dates the rows. If it is negative, there is none, and only the whole table can be
 	// recomputed.
@@ -56,7 +60,7 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 		out.Skipped = "its rows build on readings that are older than history"
 	case ordinal < 0 && !complete:
 		out.Skipped = "it is older than history, and no column has the time of its rows"
-	case r.Since != 0 && (ordinal < 0 || part.Cumulative):
+	case beganLater && (ordinal < 0 || part.Cumulative):
 		out.Skipped = "it began with a part of the readings; edit it with apply --from instead"
 	}
 

@@ -258,7 +258,7 @@ func (p *Plan) Traits(table string) Traits {
 	below := p.next.tablesBelow(r)
 	lateness := int64(0)
 	for _, x := range below {
-		if since := max(x.Since, x.provenance.editedAt); since != 0 {
+		if since := max(x.missesUpTo(), x.provenance.editedAt); since != 0 {
 			t.Applies = max(t.Applies, since+1)
 		}
 		t.EditedAt = max(t.EditedAt, x.provenance.editedAt)
@@ -301,6 +301,15 @@ func (p *Plan) Traits(table string) Traits {
 		t.Keys = p.next.groupKeys(r)
 	}
 	return t
+}
+
+// missesUpTo returns the event time up to which a table lacks a part of its input because it began later, or 0. A total
+// over an updating table lacks nothing, because it begins with the rows of that table.
+func (r *relation) missesUpTo() int64 {
+	if plan.IsLiveTotal(r.Query.Root) {
+		return 0
+	}
+	return r.Since
 }
 
 // onlyGrows reports whether a plan never removes a row that it has emitted. Unknown streaming operators count as

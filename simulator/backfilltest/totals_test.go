@@ -1,0 +1,58 @@
+package backfilltest
+
+import (
+	"testing"
+
+	"signalbox/core/catalog"
+	"signalbox/engine"
+)
+
+// These tests are about totals over a table whose rows are revised.
+
+const (
+	daysPerBus = `
+CREATE STREAMING TABLE days AS SELECT date(time) AS d, bus, sum(passengers) AS passengers FROM STREAM bus GROUP BY 1, 2;`
+	totalsOfDays = `
+CREATE STREAMING TABLE fleet AS SELECT d, sum(passengers) AS passengers FROM STREAM days GROUP BY d;
+CREATE STREAMING TABLE months AS SELECT date_trunc('MONTH', d) AS m, sum(passengers) AS passengers FROM STREAM days GROUP BY 1;
+CREATE STREAMING TABLE ever AS SELECT sum(passengers) AS passengers FROM STREAM days;`
+)
+
+func (s *site) totalsAre(passengers int) {
+	s.t.Helper()
+	for _, table := range []string{"days", "fleet", "months", "ever"} {
+		s.hasPassengers(table, passengers)
+	}
+}
+
+func TestALaterTotalGetsTheCorrectionsOfEarlierDays(t *testing.T) {
+	for name, correct := range map[string]func(*site){
+		"repair": func(s *site) { s.reading("b1", 20, 1) },
+		"import": func(s *site) { s.load(trip("b1", "r0", 20, 21)) },
+		"refresh after history has expired": func(s *site) {
+			s.reading("b1", 20, 1)
+			s.wait(120)
+			s.expireHistory()
+			for _, table := range []string{"months", "ever"} {
+				answer, err := s.Refresh(s.t.Context(), catalog.RefreshRequest{Table: table})
+				if err != nil || !answer.Tables[0].Recomputed {
+					s.t.Errorf("%+v, %v", answer, err)
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := afterWeekend(t, engine.Level, daysPerBus)
+			s.reading("b1", 3*secondsPerDay-10, 100)
+			s.edit(daysPerBus+totalsOfDays, "")
+			correct(s)
+			s.wait(120)
+			s.totalsAre(111)
+
+			s.reading("b1", 3*secondsPerDay+250, 1000)
+			s.wait(120)
+			s.totalsAre(1111)
+			s.isSettled()
+		})
+	}
+}
