@@ -168,6 +168,10 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 	})
 
 	p := &planner{Request: r, Coverage: coverage, catalog: catalog, limitedPasses: feature.At(coverage.Level).Has(feature.RecomputeJobs)}
+	if r.Cause == job.Forget || r.Cause == job.Refresh {
+		p.distrustPartialSeeds()
+	}
+
 	for _, name := range r.Tables {
 		t := table{name, catalog.Traits(name)}
 		main := len(p.actions) // index of the table's main action, which is added next
@@ -220,7 +224,9 @@ type planner struct {
 	catalog *engine.Plan
 	// limitedPasses is set if the feature level allows passes that are limited to what they affect.
 	limitedPasses bool
-	actions       []Action
+	// seedsFrom is the event time before which a seed may lack rows; see distrustPartialSeeds.
+	seedsFrom int64
+	actions   []Action
 }
 
 // table is a streaming table that is being planned.
@@ -248,9 +254,9 @@ func (p *planner) replaceableFrom(t table) int64 {
 	case p.Cause != job.Refresh:
 		return t.Applies
 	case p.retimes(t):
-		return 0
+		return p.seedsFrom
 	}
-	return t.Moved.Past()
+	return max(t.Moved.Past(), p.seedsFrom)
 }
 
 // coverageStart returns the event time from which history has all readings for a table, or 0 if none is missing.

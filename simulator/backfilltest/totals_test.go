@@ -1,6 +1,8 @@
 package backfilltest
 
 import (
+	"cmp"
+	"strings"
 	"testing"
 
 	"signalbox/core/catalog"
@@ -53,6 +55,35 @@ func TestALaterTotalGetsTheCorrectionsOfEarlierDays(t *testing.T) {
 			s.wait(120)
 			s.totalsAre(1111)
 			s.isSettled()
+		})
+	}
+}
+
+func TestATotalKeepsWhatItsRestartedInputLacks(t *testing.T) {
+	for name, recompute := range map[string]func(*site) error{
+		"forget": func(s *site) error {
+			_, err := s.Forget(s.t.Context(), forgetting("bus", map[string]string{"bus": "b2"}))
+			return err
+		},
+		"refresh": func(s *site) error {
+			_, err := s.Refresh(s.t.Context(), catalog.RefreshRequest{Table: "fleet"})
+			_, other := s.Refresh(s.t.Context(), catalog.RefreshRequest{Table: "months"})
+			return cmp.Or(err, other)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := afterWeekend(t, engine.Level, daysPerBus+totalsOfDays)
+			s.edit(strings.Replace(daysPerBus, "BY 1, 2", "BY 1, 2, route", 1), "now")
+			s.wait(secondsPerDay)
+			s.reading("b1", 4*secondsPerDay-10, 100)
+			s.reading("b2", 4*secondsPerDay-10, 0)
+			s.wait(120)
+			s.hasPassengers("fleet", 110)
+
+			s.must(recompute(s))
+			s.wait(120)
+			s.hasPassengers("fleet", 110)
+			s.hasPassengers("months", 110)
 		})
 	}
 }

@@ -1,0 +1,37 @@
+package recompute
+
+import (
+	"slices"
+
+	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
+)
+
+// This file guards the readers of updating tables, such as months over days. If a pass does not replace the state of
+// such an input, the readers are seeded with the rows that it has in memory; see engine.Plan.Seed.
+
+// updatingInputs returns the updating tables with periods whose rows a table reads, directly or indirectly.
+func (p *planner) updatingInputs(table string) (inputs []*ddl.Relation) {
+	if !plan.Changing(p.catalog.Next.Find(table).Query.Root) {
+		return nil
+	}
+	for _, r := range p.catalog.Next.Dependencies([]string{table}) {
+		if r.Name != table && r.Kind == ddl.KindStreaming && r.Changelog == plan.Upsert && p.catalog.Next.Classify(r).Windowed {
+			inputs = append(inputs, r)
+		}
+	}
+	return inputs
+}
+
+// distrustPartialSeeds limits the job to coverage where a seed may lack periods. After an edit has started a table
+// empty, only results.db has its older rows, and its readers must keep what they have computed from those.
+func (p *planner) distrustPartialSeeds() {
+	for _, name := range slices.Clone(p.Tables) {
+		for _, input := range p.updatingInputs(name) {
+			if input.Since != 0 && !slices.Contains(p.Tables, input.Name) {
+				p.Tables = append(slices.Clip(p.Tables), input.Name) // the catalog then takes its rows from history
+				p.seedsFrom = max(p.seedsFrom, input.Since+1)
+			}
+		}
+	}
+}
