@@ -545,6 +545,9 @@ func (p *planner) correct(t table) {
 			a.Graft = period.Within(engine.Period{From: rows.Uncovered})
 			a.GraftFrom = max(read.From, p.readingsNeededFrom(t, t.StateFrom))
 		}
+	case whole.Loss == "" && p.cutsOpenPeriod(t, limit):
+		p.skip(t, "one of its open periods began before history")
+		return
 	case whole.Loss == "" && !whole.Overlay:
 		a = p.add(t, ReplaceState, whole)
 		if !t.Bounded {

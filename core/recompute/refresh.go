@@ -29,7 +29,7 @@ func (p *planner) refresh(t table) {
 		a = p.skip(t, rows.Skipped)
 	case rows.State:
 		a = p.add(t, ReplaceState, rows.Backfill)
-	case (lacksInState || editedInState) && whole.Loss == "":
+	case (lacksInState || editedInState) && whole.Loss == "" && !p.cutsOpenPeriod(t, limit):
 		a = p.add(t, ReplaceState, rows.Backfill)
 		if t.local() {
 			a.Read.From = min(read.From, p.readingsNeededFrom(t, t.StateFrom))

@@ -3,6 +3,7 @@ package recompute
 import (
 	"slices"
 
+	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 )
@@ -34,4 +35,29 @@ func (p *planner) distrustPartialSeeds() {
 			}
 		}
 	}
+}
+
+// cutsOpenPeriod reports whether a new state would have only a part of a period in which an input can still revise a row.
+// That revision would rewrite the period with a part of its total.
+func (p *planner) cutsOpenPeriod(t table, limit engine.Horizon) bool {
+	revisesUncovered := func(input *ddl.Relation) bool {
+		if plan.Changing(input.Query.Root) {
+			return false // it revises its rows only when its own inputs do
+		}
+		rows, _ := p.rowsFor(t, limit, engine.Period{From: p.catalog.Traits(input.Name).StateFrom})
+		return rows.Uncovered != 0
+	}
+	return t.Bounded && slices.ContainsFunc(p.updatingInputs(t.name), revisesUncovered) && !p.getsWholeSeeds(t, limit)
+}
+
+// getsWholeSeeds reports whether the new state of a table would come from seeds that lack no period.
+func (p *planner) getsWholeSeeds(t table, limit engine.Horizon) bool {
+	replayed := []string{t.name}
+	for _, input := range p.updatingInputs(t.name) {
+		replacesState := func(a Action) bool { return a.Name() == input.Name && a.Kind == ReplaceState }
+		if input.Since != 0 || slices.ContainsFunc(p.actions, replacesState) {
+			replayed = append(replayed, input.Name)
+		}
+	}
+	return p.catalog.Backfill(t.name, replayed, limit).Since == 0
 }

@@ -2,6 +2,8 @@ package backfilltest
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,9 +83,64 @@ func TestATotalKeepsWhatItsRestartedInputLacks(t *testing.T) {
 			s.hasPassengers("fleet", 110)
 
 			s.must(recompute(s))
+			s.reading("b3", 4*secondsPerDay+100, 1000)
 			s.wait(120)
-			s.hasPassengers("fleet", 110)
-			s.hasPassengers("months", 110)
+			s.hasPassengers("fleet", 1110)
+			s.hasPassengers("months", 1110)
 		})
+	}
+}
+
+// History has lost a part of yesterday, whose last hours can still be revised.
+func TestAJobLeavesATotalTheStateOfAnUncoveredPeriod(t *testing.T) {
+	const midnight = 6360 + 2*secondsPerDay
+	s := afterWeekend(t, engine.Level, `
+CREATE STREAMING TABLE hours AS SELECT date_trunc('HOUR', time) AS h, bus, sum(passengers) AS passengers FROM STREAM bus GROUP BY 1, 2;
+CREATE STREAMING TABLE daily AS SELECT date(h) AS d, sum(passengers) AS passengers FROM STREAM hours GROUP BY 1;`)
+	s.reading("b1", midnight+3600, 100)
+	s.expireHistory()
+	s.wait(4 * 3600)
+	s.reading("b1", midnight+secondsPerDay-3600, 1000)
+
+	answer := s.load(trip("b1", "r0", midnight+secondsPerDay+60, midnight+secondsPerDay+61))
+	if !strings.Contains(fmt.Sprint(answer), "one of its open periods began before history") {
+		t.Errorf("%+v", answer)
+	}
+	s.reading("b1", midnight+secondsPerDay-3500, 10000)
+	s.wait(120)
+	s.hasPassengers("hours", 11111)
+	s.hasPassengers("daily", 11110)
+
+	s.refresh("daily", midnight, midnight+2*secondsPerDay)
+	s.hasPassengers("daily", 11111)
+}
+
+// Neither history nor the rows that days has in memory reach back to the beginning of the month.
+func TestARefreshLeavesATotalTheStateOfAnUncoveredPeriod(t *testing.T) {
+	s := newEmptySite(t, engine.Level, 1, func(o *engine.Options) {
+		o.DefaultLateness = secondsPerDay * 1e6
+		o.ResultRows = 4
+	})
+	s.begin()
+	s.edit(daysPerBus+totalsOfDays, "")
+	for day := range 7 {
+		s.advance(day*secondsPerDay + 15)
+		s.reading("b0", day*secondsPerDay+10, 10)
+		if day == 1 {
+			s.expireHistory()
+		}
+	}
+	s.reading("b1", 3*secondsPerDay, 100)
+	s.wait(120)
+	s.hasPassengers("days", 170)
+	s.hasPassengers("months", 70)
+
+	_, err := s.Refresh(t.Context(), catalog.RefreshRequest{Table: "days", From: siteTime(3 * secondsPerDay)})
+	s.must(err)
+	s.reading("b0", 6*secondsPerDay+130, 1000)
+	s.wait(120)
+	s.hasPassengers("months", 1070)
+	if !slices.Contains(s.missedTables(), "months") {
+		t.Errorf("missed: %v", s.missedTables())
 	}
 }
