@@ -494,6 +494,24 @@ func TestOnlyTheDeviceThatASharedAlertShowsContinuesIt(t *testing.T) {
 	w.expectActive("after all three have reported", "b2 firing", "firing")
 }
 
+func TestADeviceThatJoinsAnUnclaimedAlertIsReported(t *testing.T) {
+	w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", `from: door, expr: n >= 60, annotations: {summary: "{{ $labels.bus }}"}`)
+	w.read(w.links[0], 70)
+	w.entry(fsm.RaiseItem(engine.Level))
+	w.pass(25)
+	w.read(w.links[2], 90)
+	w.read(w.links[0], 70)
+
+	w.transitions = nil
+	w.read(w.links[0], 10)
+	w.pass(2)
+	w.expectActive("after the first bus has emptied", "b2 firing")
+	tellsOfBus := func(t alert.Transition) bool { return t.Notifies() && fmt.Sprint(t.Labels) == "[{bus b2}]" }
+	if !slices.ContainsFunc(w.transitions, tellsOfBus) {
+		t.Errorf("receivers hear nothing of b2: %+v", w.transitions)
+	}
+}
+
 func TestASharedAlertKeepsLabelsThatShowItsDevice(t *testing.T) {
 	w := sourceNetwork(t, feature.AlertDefaults.Level()-1, "", `from: door, expr: n >= 60, labels: {vehicle: "{{ $labels.bus }}"}`)
 	w.read(w.links[0], 70)

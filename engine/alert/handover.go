@@ -117,7 +117,9 @@ func (r *ruleState) handOver(k int32, cond, resolve tri, now int64) {
 	case cond == yes && r.keys[k].seq == 0 && waits && r.mayClaim(k):
 		r.update(k, func(a instance) { a.copyAlert(from) })
 		r.keys[k].seq = r.keys[from].seq
-		r.setHeir(heir{packed: r.packed[k], id: r.def.heir.id, cleared: r.def.heir.cleared})
+		h := r.def.heir
+		h.packed, h.shown = r.packed[k], nil
+		r.setHeir(h)
 		r.update(from, func(a instance) {
 			*a.key = key{machine: newMachine(), queued: a.queued, text: a.text}
 			*a.texts() = texts{}
