@@ -10,6 +10,7 @@ import (
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/engine/stream/results"
+	"signalbox/internal/feature"
 )
 
 // newRelation creates the running relation for a declaration, with an empty pipeline if it is a streaming table. settings
@@ -40,6 +41,10 @@ func (e *Engine) startRelation(c *catalog, r *relation, replaces *ddl.Relation) 
 			r.refreshed = old.refreshed
 			r.backlogs = cloneBacklogs(old.backlogs)
 			r.provenance = old.provenance
+			if r.Query.ClosesPeriods && old.Kind == ddl.KindStreaming && old.Planned < feature.ImpliedWatermarks.Level() {
+				// The former plan has counted readings however late they were, so replays must count them too.
+				r.extendSorted(Period{To: max(0, e.cat.Newest(old.Reads)) + 1})
+			}
 		}
 		e.startTable(c, r, old)
 	case r.Kind == ddl.KindStatic && old != nil:

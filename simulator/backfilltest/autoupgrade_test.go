@@ -299,3 +299,37 @@ func TestPeriodsWithoutAWatermarkCloseAfterAnUpgrade(t *testing.T) {
 		sameRows(t, fmt.Sprint(c), s.run(90).storedRowsOf("x"), want.run(90).storedRowsOf("x"))
 	}
 }
+
+// Without a WATERMARK, days have counted a reading that was three days late.
+func TestAnUpgradeKeepsTheLateReadingsOfPeriodsThatNeverClosed(t *testing.T) {
+	const tables = `
+CREATE STREAMING TABLE days AS SELECT date(time) AS d, sum(passengers) AS passengers FROM STREAM bus GROUP BY 1;
+CREATE STREAMING TABLE buses AS SELECT date(time) AS d, bus, sum(passengers) AS passengers FROM STREAM bus GROUP BY 1, 2;
+CREATE STREAMING TABLE months AS SELECT date_trunc('MONTH', d) AS m, sum(passengers) AS passengers FROM STREAM buses GROUP BY 1;`
+	reporting := strings.Replace(base, "key 'bus'", "key 'bus', late_data 'report'", 1)
+
+	for name, stream := range map[string]string{"repaired": base, "closed": reporting} {
+		t.Run(name, func(t *testing.T) {
+			s := afterWeekend(t, feature.ImpliedWatermarks.Level()-1, stream+tables)
+			haveAll := func(passengers int) {
+				t.Helper()
+				for _, table := range []string{"days", "buses", "months"} {
+					s.hasPassengers(table, passengers)
+				}
+			}
+			s.reading("b1", 20, 300)
+			s.reading("b1", 3*secondsPerDay-10, 1000)
+			s.wait(120)
+			haveAll(1310)
+
+			s.level = engine.Level
+			s.add(fsm.RaiseItem(s.level))
+			s.upgradeAll()
+			haveAll(1310)
+
+			_, err := s.Forget(t.Context(), forgetting("bus", map[string]string{"bus": "b0"}))
+			s.must(err)
+			haveAll(1300)
+		})
+	}
+}
