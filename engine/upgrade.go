@@ -80,7 +80,8 @@ func (e *Engine) replanRules(declared *ddl.State) error {
 }
 
 // UpgradeWithoutHistory upgrades the outdated tables of an engine whose results are stored nowhere. It cuts a table
-// over if that is possible, and otherwise lets it start empty.
+// over if that is possible. Otherwise a table that has had readings keeps its plan, because one that starts empty loses
+// its totals, and has no rows for the open periods.
 func (e *Engine) UpgradeWithoutHistory() error {
 	if !e.features().Has(feature.TableUpgrades) {
 		return nil
@@ -92,7 +93,7 @@ func (e *Engine) UpgradeWithoutHistory() error {
 		}
 
 		table := []string{r.Name}
-		if e.commit(ddl.Change{Upgrade: table}) == nil {
+		if e.commit(ddl.Change{Upgrade: table}) == nil || e.cat.Newest(r.Reads) > 0 {
 			continue
 		}
 		p, err := e.Plan(ddl.Change{Upgrade: table, Anew: table})

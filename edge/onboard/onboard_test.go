@@ -20,6 +20,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
 	"signalbox/sinks"
 )
 
@@ -30,6 +31,7 @@ CREATE STREAMING TABLE load AS SELECT time, bus, sum(n) OVER (PARTITION BY bus O
 CREATE STREAMING TABLE busy AS SELECT window.end AS time, bus, sum(n) AS n
   FROM STREAM door WATERMARK time DELAY OF INTERVAL 2 SECONDS GROUP BY window(time, '5 seconds'), bus;
 CREATE STREAMING TABLE total AS SELECT bus, max(time) AS time, sum(n) AS n FROM STREAM door GROUP BY bus;
+CREATE STREAMING TABLE daily AS SELECT bus, date(time) AS day, max(time) AS time, sum(n) AS n FROM STREAM door GROUP BY 1, 2;
 CREATE STREAMING TABLE above AS SELECT d.time, bus, d.n + t.n AS n FROM STREAM door d JOIN total t USING (bus);
 CREATE STREAMING TABLE again AS SELECT bus, max(time) AS time, sum(n) AS n FROM STREAM total GROUP BY bus;`
 
@@ -310,5 +312,20 @@ func TestStoredStateFollowsTheLevelOfTheCluster(t *testing.T) {
 			}
 		}
 		b.expect("R0 firing", "")
+	})
+}
+
+func TestADailyTotalGoesOnWhenTheLevelRises(t *testing.T) {
+	onBus(t, func(b *bus) {
+		b.core = engine.New(engine.Options{Level: feature.ImpliedWatermarks.Level() - 1})
+		b.declare("from: daily, expr: n >= 60")
+		b.read(40)
+
+		b.Follow(engine.Level)
+		b.read(10)
+		b.restart()
+		b.read(10)
+		b.read(-30)
+		b.expect("R0 firing, R0 resolved", "")
 	})
 }
