@@ -157,7 +157,9 @@ func (e *Engine) Install(program []byte) error {
 	}
 
 	// Validate the program on an empty engine first.
-	if err := New(e.opt).install(p); err != nil {
+	opt := e.opt
+	opt.Level = e.level
+	if err := New(opt).install(p); err != nil {
 		return err
 	}
 

@@ -32,6 +32,7 @@ CREATE STREAMING TABLE busy AS SELECT window.end AS time, bus, sum(n) AS n
   FROM STREAM door WATERMARK time DELAY OF INTERVAL 2 SECONDS GROUP BY window(time, '5 seconds'), bus;
 CREATE STREAMING TABLE total AS SELECT bus, max(time) AS time, sum(n) AS n FROM STREAM door GROUP BY bus;
 CREATE STREAMING TABLE daily AS SELECT bus, date(time) AS day, max(time) AS time, sum(n) AS n FROM STREAM door GROUP BY 1, 2;
+CREATE STREAMING TABLE untimed AS SELECT bus, sum(n) AS n FROM STREAM door GROUP BY bus;
 CREATE STREAMING TABLE above AS SELECT d.time, bus, d.n + t.n AS n FROM STREAM door d JOIN total t USING (bus);
 CREATE STREAMING TABLE again AS SELECT bus, max(time) AS time, sum(n) AS n FROM STREAM total GROUP BY bus;`
 
@@ -327,5 +328,14 @@ func TestADailyTotalGoesOnWhenTheLevelRises(t *testing.T) {
 		b.read(10)
 		b.read(-30)
 		b.expect("R0 firing, R0 resolved", "")
+	})
+}
+
+// A rule on a table without a time needs a higher level than that at which a new agent begins.
+func TestANewAgentTakesTheRulesOfItsCluster(t *testing.T) {
+	onBus(t, func(b *bus) {
+		b.declare("from: untimed, expr: n >= 60")
+		b.read(60)
+		b.expect("R0 firing", "")
 	})
 }
