@@ -87,13 +87,14 @@ func findFilterView(catalog *ddl.Catalog, scan *plan.Scan, judged []int, cond ex
 	}
 }
 
-// splitFilter sorts the terms of a filter. A term on judged columns is a condition if it is a bound, or if it is all of
-// cond, the rule's expr, and so passes no healthy reading. A mere part of cond may be the name of a channel.
+// splitFilter sorts the terms of a filter. A term on judged columns is a condition if it is a threshold, or if it is all
+// of cond, the rule's expr, and so passes no healthy reading. A mere part of cond may be the name of a channel.
 func splitFilter(f *plan.Filter, judged []int, cond expr.Expr) (s filterStage) {
-	for _, term := range plan.SplitAnd(f.Cond) {
-		repeatsRule := cond != nil && term.String() == cond.String()
+	terms := plan.SplitAnd(f.Cond)
+	for _, term := range terms {
+		isCondition := cond != nil && (term.String() == cond.String() || isThreshold(term, terms, cond))
 		readsOthers := slices.ContainsFunc(expr.Columns(nil, term), func(c int) bool { return !slices.Contains(judged, c) })
-		if !readsOthers && (repeatsRule || isBound(term)) {
+		if !readsOthers && isCondition {
 			s.conditions = append(s.conditions, term)
 			continue
 		}
@@ -103,6 +104,37 @@ func splitFilter(f *plan.Filter, judged []int, cond expr.Expr) (s filterStage) {
 		s.selectors = append(s.selectors, term)
 	}
 	return s
+}
+
+// isThreshold reports whether one of the terms of a filter bounds a value that cond compares by size too. Other bounds
+// select codes, channels or valid readings. So do the two ends of a range, unless cond has one of them.
+func isThreshold(term expr.Expr, terms []expr.Expr, cond expr.Expr) bool {
+	isInCond := func(e expr.Expr) bool {
+		return slices.ContainsFunc(plan.SplitAnd(cond), func(part expr.Expr) bool { return part.String() == e.String() })
+	}
+
+	return isBound(term) && slices.ContainsFunc(comparedValues(term), func(value string) bool {
+		ignoresValue := func(e expr.Expr) bool { return !slices.Contains(comparedValues(e), value) }
+		bounds := slices.DeleteFunc(slices.Clone(terms), ignoresValue)
+		return !ignoresValue(cond) && (len(bounds) == 1 || slices.ContainsFunc(bounds, isInCond))
+	})
+}
+
+// comparedValues returns the texts of the expressions that a condition compares by size, except for constants.
+func comparedValues(e expr.Expr) (values []string) {
+	op, _ := expr.OperatorOf(e)
+	for _, x := range e.Children() {
+		switch {
+		case op == "and", op == "or", expr.Negated(e) != nil:
+			values = append(values, comparedValues(x)...)
+		case isBound(e) && !plan.IsConstant(x):
+			for len(expr.PassedOn(x)) == 1 { // a cast
+				x = expr.PassedOn(x)[0]
+			}
+			values = append(values, x.String())
+		}
+	}
+	return values
 }
 
 // isBound reports whether a condition consists of comparisons by size.
