@@ -129,15 +129,22 @@ func (c *Catalog) checkPayloads(p *engine.Plan) error {
 func CheckOutputs(p *engine.Plan) error { return errors.Join(checkPoints(p), checkSharedTopics(p)) }
 
 // checkSharedTopics refuses a new pair of tables that share a topic and wait differently, unless both say what they
-// control. warnOfSharedTopics covers the pairs that existed before.
+// control. It also refuses one that controls the same thing, if its commands cannot be ordered. warnOfSharedTopics
+// covers the pairs that existed before.
 func checkSharedTopics(p *engine.Plan) error {
 	var mistakes []error
 	tables := commandTables(p.Next)
 	for i, a := range tables {
 		for _, b := range tables[:i] {
-			if lacksControls(p.Next, a, b) && !lacksControls(p.Was, p.Was.Find(a.Name), p.Was.Find(b.Name)) {
+			oldA, oldB := p.Was.Find(a.Name), p.Was.Find(b.Name)
+			if lacksControls(p.Next, a, b) && !lacksControls(p.Was, oldA, oldB) {
 				mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: it can share a topic with %s, and their "+
 					"rows do not wait equally long, as for a DELAY, a lead or a session: %s", a.Name, b.Name, declareControls))
+			}
+			if lacksOrder(p.Next, a, b) && !lacksOrder(p.Was, oldA, oldB) {
+				mistakes = append(mistakes, errcode.Errorf(errcode.Invalid, "table %s: it controls the same thing as %s, but "+
+					"their times cannot be compared, so an older command could undo a newer one. Let both read the same stream, "+
+					"and give their time columns the same name. For a window, select its end, as in window.end AS time", a.Name, b.Name))
 			}
 		}
 	}
@@ -153,8 +160,8 @@ func commandTables(c *ddl.Catalog) []*ddl.Relation {
 	})
 }
 
-// lacksControls reports whether two tables share a topic, differ only in how they wait, and do not both say what they
-// control. a and b may be nil.
+// lacksControls reports whether two tables share a topic, read the same streams, wait differently, and do not both say
+// what they control. a and b may be nil.
 func lacksControls(c *ddl.Catalog, a, b *ddl.Relation) bool {
 	if a == nil || b == nil || !shareCommandTopic(a.Destinations, b.Destinations) {
 		return false
@@ -162,7 +169,19 @@ func lacksControls(c *ddl.Catalog, a, b *ddl.Relation) bool {
 
 	first := c.Dating(a)
 	second := c.Dating(b)
-	return areComparable(first, second) && first.Wait != second.Wait && (first.Controls == "" || second.Controls == "")
+	return first.Streams == second.Streams && first.Wait != second.Wait && (first.Controls == "" || second.Controls == "")
+}
+
+// lacksOrder reports whether two tables share a topic and control the same thing, although their times are not
+// comparable. a and b may be nil.
+func lacksOrder(c *ddl.Catalog, a, b *ddl.Relation) bool {
+	if a == nil || b == nil || !shareCommandTopic(a.Destinations, b.Destinations) {
+		return false
+	}
+
+	first := c.Dating(a)
+	second := c.Dating(b)
+	return first.Controls != "" && first.Controls == second.Controls && !areComparable(first, second)
 }
 
 // areComparable reports whether the times of two tables mean the same.

@@ -137,6 +137,33 @@ func TestTablesShareTheOrderOfATopicOnlyIfTheyWaitAlike(t *testing.T) {
 	}
 }
 
+func TestAPairWhoseTimesDifferCannotControlOneThing(t *testing.T) {
+	const script = bus + `
+		CREATE STREAMING TABLE off OPTIONS (mqtt_topic 'to/{bus}', payload 'p'%s) AS SELECT time, bus, 'OFF' AS p FROM STREAM bus;
+		CREATE STREAMING TABLE speed OPTIONS (mqtt_topic 'to/{bus}', payload 'p'%s) AS SELECT %s, bus, max(passengers) AS p
+		FROM STREAM bus WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY bus, window(time, '1 minute')`
+	const pump, fan = ", controls 'pump'", ", controls 'fan'"
+	for _, c := range []struct{ off, speed, time, refusal string }{
+		{"", "", "window.start AS time", "give both the option controls"},
+		{pump, pump, "window.start AS time", "cannot be compared"},
+		{pump, pump, "window.end AS until", "cannot be compared"},
+		{pump, pump, "window.end AS time", ""},
+		{pump, fan, "window.start AS start", ""},
+	} {
+		cluster, cat := newCluster(t)
+		cat.Level = cluster.Level
+		cat.Sinks = []sinks.Sink{broker{}}
+		if _, err := cat.submit(t.Context(), fsm.RaiseItem(engine.Level)); err != nil {
+			t.Fatal(err)
+		}
+
+		_, err := cat.Apply(t.Context(), Request{Files: []File{Text("a.sql", fmt.Sprintf(script, c.off, c.speed, c.time))}})
+		if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestAStoredPairWithoutControlsOnlyGetsAWarning(t *testing.T) {
 	const script = bus + `
 		CREATE STREAMING TABLE a OPTIONS (mqtt_topic 'to/{bus}', payload 'p') AS SELECT time, bus, passengers AS p FROM STREAM bus;
