@@ -39,6 +39,7 @@ type world struct {
 	why        string // reason of what happens
 	summary    string
 	value      string
+	severity   string
 	network    http.RoundTripper // nil = the webhook below
 	secrets    string
 	index      uint64
@@ -59,7 +60,7 @@ func newWorld(t *testing.T, receivers string) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &world{t: t, ob: ob, value: "-9.5", seq: map[string]uint64{}, state: map[string]alert.State{}, began: map[string]int64{}, ids: map[string]int{}}
+	w := &world{t: t, ob: ob, value: "-9.5", severity: "critical", seq: map[string]uint64{}, state: map[string]alert.State{}, began: map[string]int64{}, ids: map[string]int{}}
 	var list []map[string]any
 	if err := yaml.Unmarshal([]byte(receivers), &list); err != nil {
 		t.Fatal(err)
@@ -184,7 +185,7 @@ func (w *world) turns(to alert.State, freezers ...string) {
 			w.began[f] = now
 		}
 		list = append(list, alert.Transition{ID: f, Group: "cold", Rule: "TooWarm", From: from, To: to, Episode: w.began[f], At: now, Seq: w.seq[f], Value: w.value, Limit: "-15", Reason: w.why, Annotations: []alert.Label{{Name: "summary", Value: w.summary}},
-			Labels: []alert.Label{{Name: "freezer", Value: f}, {Name: "severity", Value: "critical"}}})
+			Labels: []alert.Label{{Name: "freezer", Value: f}, {Name: "severity", Value: w.severity}}})
 	}
 	w.ob.Append(w.index, now, nil, list)
 }
@@ -787,7 +788,7 @@ func TestAlertmanagerBelieves(t *testing.T) {
 				w.turns(alert.Firing, freezer)
 				w.set(func() {
 					now := time.Now().UnixMicro()
-					w.active = append(w.active, alert.Active{ID: freezer, Group: "cold", Rule: "TooWarm", State: alert.Firing, Since: now, Episode: now, Seq: 1, Labels: []alert.Label{{Name: "freezer", Value: freezer}}})
+					w.active = append(w.active, alert.Active{ID: freezer, Group: "cold", Rule: "TooWarm", State: alert.Firing, Since: now, Episode: now, Seq: 1, Labels: []alert.Label{{Name: "freezer", Value: freezer}, {Name: "severity", Value: w.severity}}})
 				})
 			}
 			w.leads(func() {

@@ -157,8 +157,12 @@ func (w *worker) delivered(n *change) {
 
 	delete(w.changes, n.key)
 	delete(w.toldFiring, n.ID)
+	delete(w.toldLabels, n.ID)
 	if n.To.On() && !n.Historical {
 		w.toldFiring[n.ID] = true
+		if w.r.alertmanager() {
+			w.toldLabels[n.ID] = alertmanagerLabels(n)
+		}
 	}
 }
 

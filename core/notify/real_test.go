@@ -68,6 +68,16 @@ func TestAlertmanager(t *testing.T) {
 		until("TooWarm a -9.5, TooWarm b -9.5")
 		w.turns(alert.Resolved, "a")
 		until("TooWarm b -9.5")
+
+		// With another severity, it is another alert there. The former one must end.
+		for _, step := range [][2]string{{"warning", "-12"}, {"critical", "-9"}} {
+			w.severity, w.value = step[0], step[1]
+			w.turns(alert.Firing, "b")
+			until("TooWarm b " + w.value)
+		}
+		w.severity = "warning"
+		w.turns(alert.Resolved, "b")
+		until("")
 	})
 	if answer, err := try(t, "[{name: am, url: 'alertmanager+"+url+"'}]"); err != nil || !strings.HasPrefix(answer, "200") {
 		t.Fatal(answer, err)

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -38,7 +39,7 @@ func (n *Notifier) send(ctx context.Context, w *worker, m message) (answer strin
 		err = w.publish(ctx, m.Changes)
 	case r.alertmanager():
 		endpoint := strings.TrimSuffix(strings.TrimPrefix(to.address, alertmanagerPrefix), "/") + "/api/v2/alerts"
-		answer, err = n.post(ctx, endpoint, n.alertmanagerAlerts(m), nil)
+		answer, err = n.post(ctx, endpoint, n.alertmanagerAlerts(m, w.toldLabels), nil)
 	case r.webhook():
 		answer, err = n.webhook(ctx, w, m)
 	default:
@@ -268,11 +269,24 @@ const (
 // noLabelName matches the characters that are not allowed in a Prometheus label name.
 var noLabelName = regexp.MustCompile(`[^A-Za-z0-9_]`)
 
-func (n *Notifier) alertmanagerAlerts(m message) []alertmanagerAlert {
+// alertmanagerLabels returns the labels by which Alertmanager identifies an alert.
+func alertmanagerLabels(x *change) map[string]string {
+	labels := map[string]string{}
+	for name, v := range labelMap(x, x.Labels) { // unordered: into another map
+		if v != "" {
+			labels[noLabelName.ReplaceAllString(name, "_")] = v
+		}
+	}
+	return labels
+}
+
+// alertmanagerAlerts converts a message. told has the labels with which Alertmanager knows each alert, by ID. With other
+// labels, such as a new severity, it is another alert there, so the former one is resolved.
+func (n *Notifier) alertmanagerAlerts(m message, told map[string]map[string]string) []alertmanagerAlert {
 	out := make([]alertmanagerAlert, 0, len(m.Changes))
 	for _, x := range m.Changes {
 		a := alertmanagerAlert{
-			Labels:       map[string]string{},
+			Labels:       alertmanagerLabels(x),
 			Annotations:  map[string]string{},
 			StartsAt:     time.UnixMicro(x.Episode).UTC(),
 			EndsAt:       time.Now().Add(alertmanagerValidFor).UTC(),
@@ -280,11 +294,6 @@ func (n *Notifier) alertmanagerAlerts(m message) []alertmanagerAlert {
 		}
 		for name, v := range row.LabelMap(x.Annotations) { // unordered: into another map
 			a.Annotations[noLabelName.ReplaceAllString(name, "_")] = v
-		}
-		for name, v := range labelMap(x, x.Labels) { // unordered: into another map
-			if v != "" {
-				a.Labels[noLabelName.ReplaceAllString(name, "_")] = v
-			}
 		}
 
 		if x.Value != "" {
@@ -302,6 +311,12 @@ func (n *Notifier) alertmanagerAlerts(m message) []alertmanagerAlert {
 			a.Annotations["ended"] = time.UnixMicro(x.At).UTC().Format(time.RFC3339)
 		}
 		out = append(out, a)
+
+		if former := told[x.ID]; former != nil && !x.Historical && !maps.Equal(former, a.Labels) {
+			a.Labels = former
+			a.EndsAt = time.UnixMicro(x.At).UTC()
+			out = append(out, a)
+		}
 	}
 	return out
 }

@@ -100,6 +100,8 @@ type worker struct {
 	takeoverTime time.Time
 	// toldFiring has the IDs of the alerts that the receiver may know to be firing.
 	toldFiring map[string]bool
+	// toldLabels has the labels with which an Alertmanager was last told that an alert fires, by ID.
+	toldLabels map[string]map[string]string
 	// formerMatch is the match of the worker that an edit of the receiver has replaced by this one, if any.
 	formerMatch alert.Matchers
 	// held has the alerts that wait for their escalation, by ID. See escalate.go.
@@ -146,6 +148,7 @@ func (n *Notifier) start(ctx context.Context, t target, r *receiver, stopped []*
 		done:       make(chan struct{}),
 		changes:    map[string]*change{},
 		toldFiring: map[string]bool{},
+		toldLabels: map[string]map[string]string{},
 		timeout:    minTimeout,
 		reminded:   time.Now(),
 	}
