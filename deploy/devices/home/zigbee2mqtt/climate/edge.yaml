@@ -11,6 +11,6 @@ mappings:
     time: {from: "$.last_seen"}
     columns:
       - {name: device, from: "{device}"}
-      - {name: celsius, from: "$.temperature", type: DOUBLE}
+      - {name: celsius, from: "$.temperature", type: DOUBLE, required: true}
       - {name: humidity, from: "$.humidity", type: DOUBLE}
       - {name: battery, from: "$.battery", type: BIGINT}
