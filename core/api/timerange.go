@@ -32,6 +32,7 @@ import (
 type timeRange struct {
 	timeuse.Range
 	tables []engine.TableInfo
+	viewer *time.Location // the zone of the request
 
 	fallback bool // the range is only a default (range=default), so it gives way to a query's own time condition
 	passive  bool // the range filters nothing, because it is all time or the query uses :from or :to
@@ -76,6 +77,7 @@ func readRange(tables func() []engine.TableInfo, q url.Values, now time.Time) (r
 		return nil, errcode.Errorf(errcode.Invalid, "range is %q: write range=default, or leave it out", q.Get("range"))
 	}
 
+	r.viewer, _ = readZone(q) // readBounds reports an unknown zone if a bound depends on it
 	r.From, r.To, err = readBounds(q, now)
 	if r.From.IsZero() {
 		r.From = time.UnixMicro(0)
@@ -149,7 +151,7 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 		return d
 	}
 	d.Rewrite = func(q *sql.Query, root plan.Node) (*sql.Query, error) {
-		use := timeuse.Of(root, r.Range)
+		use := timeuse.InZone(root, r.Range, r.viewer, catalogOf(r.tables))
 		r.ignored = r.fallback && use.Selects
 		if r.ignored {
 			return q, nil

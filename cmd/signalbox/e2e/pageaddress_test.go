@@ -114,3 +114,31 @@ func TestTheAddressIsTheView(t *testing.T) {
 		b.contains(t, "[id='figure:Echo']", "abc")
 	})
 }
+
+func TestYesterdayIsOneRowOfADailyTableInEveryZone(t *testing.T) {
+	suite.Part(t, "browser")
+	t.Parallel()
+	var lines strings.Builder
+	for age := 96 * time.Hour; age >= 0; age -= time.Hour {
+		fmt.Fprintf(&lines, "meters,id=a kwh=1 %d\n", time.Now().Truncate(time.Hour).Add(-age).UnixNano())
+	}
+
+	c, _ := shopOf(t, map[string]string{
+		"days.sql": `CREATE STREAM meters (time TIMESTAMP, id STRING, kwh DOUBLE) OPTIONS (key 'id');
+CREATE STREAMING TABLE days AS SELECT window.start AS day, sum(kwh) AS kwh FROM STREAM meters GROUP BY window(time, '1 day');`,
+		"page.yaml": `page: {title: Meters, range: yesterday,
+  figures: [{title: Used, range: page, query: SELECT sum(kwh) FROM days}],
+  tables: [{title: Days, query: SELECT kwh FROM days}]}`,
+	}, lines.String())
+	b := openBrowser(t, c.url(0))
+
+	const csv = `import('./panel.js').then((m) => fetch(m.rangeCSV('SELECT kwh FROM days'))).then((r) => r.text())`
+	for _, zone := range []string{"Europe/Amsterdam", "Pacific/Kiritimati", "America/Los_Angeles"} {
+		b.moveTo(t, zone)
+		b.open(t, "/")
+		b.shows(t, "/", "[id='figure:Used'], [id='rows:Days'] td", "24 24")
+		if got := strings.Fields(evaluate[string](t, b, csv)); len(got) != 2 {
+			t.Errorf("%s: the download has %q, want a header and one row", zone, got)
+		}
+	}
+}

@@ -107,15 +107,17 @@ func plateau(at func(int64) (column.Datum, bool), probe int64) (start, end int64
 func (p period) hasDays() bool { return p.months > 0 || (p.micros > 0 && p.micros%civil.Day == 0) }
 
 // hasUTCDays reports whether a value labels days or longer periods that begin at midnight UTC.
-func (v value) hasUTCDays() bool {
+func (v value) hasUTCDays() bool { return v.zoneOfDays() == utc }
+
+// zoneOfDays returns the zone at whose midnight the days or longer periods that a value labels begin, or else "".
+func (v value) zoneOfDays() string {
 	if v.edges != nil {
-		return v.edges[0].hasUTCDays()
+		return v.edges[0].zoneOfDays()
 	}
-	if v.calendar != utc {
-		return false
+	if p := v.period(); !p.hasDays() || !p.midnight {
+		return ""
 	}
-	p := v.period()
-	return p.hasDays() && p.midnight
+	return v.calendar
 }
 
 func (p period) String() string {

@@ -102,6 +102,16 @@ func OfTable(name string, s *column.Schema, tables Catalog) []Column {
 	return newTracer(tables).columns(&plan.Scan{Table: name, Out: s})
 }
 
+// ZoneOfDays returns the zone at whose midnight the periods in a column of a table begin. It returns "" unless they are
+// days or longer periods.
+func ZoneOfDays(s *plan.Scan, name string, tables Catalog) string {
+	i := slices.IndexFunc(s.Out.Fields, func(f column.Field) bool { return f.Name == name })
+	if i < 0 {
+		return ""
+	}
+	return newTracer(tables).column(s, i).zoneOfDays()
+}
+
 func (t *tracer) columns(n plan.Node) (columns []Column) {
 	for i, f := range n.Schema().Fields {
 		columns = append(columns, Column{f.Name, f.Type.String(), t.column(n, i).facts()})

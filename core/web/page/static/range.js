@@ -127,7 +127,7 @@ export function checkRange() {
  */
 export function rangeParams(own) {
   const { bounds, instants = bounds, explicit } = currentRange(own);
-  const zone = pageZone();
+  const zone = lengthOf(bounds.from) ? pageZone() : calendarZone(); // by which the node recognizes whole days
   return { ...instants, ...(zone && { zone }), ...(!explicit && !declared && { range: 'default' }) };
 }
 
