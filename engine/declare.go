@@ -41,7 +41,8 @@ func (e *Engine) startRelation(c *catalog, r *relation, replaces *ddl.Relation) 
 			r.refreshed = old.refreshed
 			r.backlogs = cloneBacklogs(old.backlogs)
 			r.provenance = old.provenance
-			if r.Query.ClosesPeriods && old.Kind == ddl.KindStreaming && old.Planned < feature.ImpliedWatermarks.Level() {
+			neverClosed := old.Kind == ddl.KindStreaming && !feature.At(old.Planned).Has(feature.ImpliedWatermarks)
+			if r.Query.ClosesPeriods && neverClosed {
 				// The former plan has counted readings however late they were, so replays must count them too.
 				r.extendSorted(Period{To: max(0, e.cat.Newest(old.Reads)) + 1})
 			}
