@@ -235,6 +235,26 @@ func (r *relation) isSeed(recomputed []string) bool {
 	return updating && r.evictedRows == 0 && !slices.Contains(recomputed, r.Name)
 }
 
+// SeedsSuffice reports whether Seed alone recomputes some tables, without any readings. Each of them must be a total
+// over a seed, or over another one of them.
+func (p *Plan) SeedsSuffice(tables []string) bool {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+
+	for _, name := range tables {
+		root := p.was.find(name).Query.Root
+		if !plan.IsLiveTotal(root) {
+			return false
+		}
+		for scan := range plan.Scans(root) {
+			if input := p.was.find(scan.Table); !input.isSeed(tables) && !slices.Contains(tables, input.Name) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // Seed gives a branch that has caught up the current rows of the updating tables that it only reads, and then runs
 // their readers. The branch's own copies of those tables may differ from the live ones, because they lack the readings
 // that are older than history and know nothing of retired devices.

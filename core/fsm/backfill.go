@@ -11,6 +11,7 @@ import (
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 	"signalbox/internal/feature"
 )
 
@@ -152,6 +153,11 @@ func (s *state) takeRefilled(j *job.Job, l *Learn) (refilled []string) {
 
 // installBackfill gives the tables of a plan their recomputed state. At feature level 2, j is empty.
 func (m *Machine) installBackfill(p *engine.Plan, l *Learn, j *job.Job, refilled []string) (*caughtUp, error) {
+	// A repair that has replayed no readings relies on seeds, but an input may have evicted rows since it was planned.
+	if j.Request.Cause == job.Repair && j.Read.Empty() && !p.SeedsSuffice(l.Tables) {
+		return nil, ddl.ErrOutdated
+	}
+
 	b, err := m.catchUp(l, j, p.Polled)
 	if err == nil && len(j.Tables)+len(refilled) > 0 {
 		err = onNewestReadings(cmp.Or(b.holdDeletions(p.Seed(b.Engine, l.Tables)), b.Exhausted()))

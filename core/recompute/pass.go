@@ -45,6 +45,8 @@ type pass struct {
 	graftFrom int64
 	// refills names the tables whose action is Refill.
 	refills []string
+	// seeded is set if its actions are those of seedTotals.
+	seeded bool
 }
 
 // passes groups actions into passes, in the order in which they must run. That order corrects the state of a table
@@ -59,15 +61,17 @@ func passes(actions []Action, cause job.Cause) (list []*pass) {
 		if i < 0 {
 			i = len(list)
 			list = append(list, &pass{columnar: a.Columnar, grafts: !a.Graft.Empty(), graftFrom: a.GraftFrom,
-				RowsOnly: !a.Kind.computesState(), Read: a.Read, Sorted: a.Sorted, Groups: a.Groups})
+				RowsOnly: !a.Kind.computesState(), Read: a.Read, Sorted: a.Sorted, Groups: a.Groups, seeded: a.seeded})
 		}
 		list[i].FromStored = a.FromStored
 		list[i].add(&a)
 	}
 
-	// A lower rank runs first. A FromStored pass is last, because it reads stored rows that the others correct.
+	// A lower rank runs first. Seeded and FromStored passes are last, because they read rows that the others correct.
 	rank := func(p *pass) int {
 		switch {
+		case p.seeded:
+			return 5
 		case p.FromStored:
 			return 4
 		case p.grafts, !p.RowsOnly && cause == job.Backfill:
@@ -85,6 +89,10 @@ func passes(actions []Action, cause job.Cause) (list []*pass) {
 
 // fits reports whether an action can share the replay of the pass.
 func (p *pass) fits(a *Action, cause job.Cause) bool {
+	if p.seeded || a.seeded {
+		return p.seeded == a.seeded
+	}
+
 	// All actions that compute state share a pass, except that sorting for one table must not give another table its
 	// late readings.
 	if a.Kind.computesState() || !p.RowsOnly {

@@ -109,7 +109,7 @@ func (k Kind) String() string {
 func (k Kind) computesState() bool { return k == ReplaceState || k == Refill }
 
 // Action is one thing that a job does to a table. Each table has a main action, which may be followed by others for
-// imported ranges outside coverage.
+// imported ranges outside coverage, or by one of seedTotals.
 type Action struct {
 	job.Table
 	Kind Kind
@@ -154,6 +154,7 @@ type Action struct {
 	Repair *engine.Repair
 
 	partitioned bool // see byPartitions
+	seeded      bool // see seedTotals
 }
 
 // Name returns the name of the action's table.
@@ -211,6 +212,9 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 	}
 	if p.limitedPasses && r.Cause != job.Backfill && r.Cause != job.Refresh {
 		p.narrowState()
+	}
+	if r.Cause == job.Repair && feature.At(p.Level).Has(feature.DefaultRepairs) {
+		p.seedTotals()
 	}
 	return p.actions
 }

@@ -61,3 +61,43 @@ func (p *planner) getsWholeSeeds(t table, limit engine.Horizon) bool {
 	}
 	return p.catalog.Backfill(t.name, replayed, limit).Since == 0
 }
+
+// seedTotals completes a repair for the totals whose periods began before history. It recomputes them once more, from
+// seeds alone, after the other passes have corrected their inputs. Rows of earlier periods stay as they are.
+func (p *planner) seedTotals() {
+	var seeded []string
+	for _, main := range slices.Clone(p.actions) {
+		t := table{main.Name(), p.catalog.Traits(main.Name())}
+		repaired := p.repairedInInputs(t)
+		late := t.Claimed.Times().Within(repaired)
+		leavesOut := !late.Empty() && late.Within(main.Repair.Range) != late
+		if !leavesOut || t.Closed || !p.catalog.SeedsSuffice(append(seeded, t.name)) {
+			continue
+		}
+
+		// An input that began later lacks the earlier rows, and a repair replaces no row from before an edit.
+		rows, _ := p.rowsFor(t, horizonFrom(t.Applies), engine.Period{From: late.From})
+		if rows.Skipped != "" || rows.Uncovered != 0 {
+			continue
+		}
+
+		a := p.add(t, ReplaceState, rows.Backfill)
+		a.Read = engine.Never()
+		a.Sorted = engine.Never()
+		a.seeded = true
+		main.Repair.Range = repaired
+		seeded = append(seeded, t.name)
+	}
+}
+
+// repairedInInputs returns the period whose late readings the planned actions add to all tables that t reads.
+func (p *planner) repairedInInputs(t table) engine.Period {
+	repaired := p.Range
+	reads := p.catalog.Next.Find(t.name).Reads
+	for _, a := range p.actions {
+		if a.Repair != nil && slices.Contains(reads, a.Name()) {
+			repaired = repaired.Within(a.Repair.Range)
+		}
+	}
+	return repaired
+}

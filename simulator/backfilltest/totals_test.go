@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"signalbox/core/catalog"
+	"signalbox/core/fsm"
 	"signalbox/engine"
+	"signalbox/engine/ddl"
 )
 
 // These tests are about totals over a table whose rows are revised.
@@ -143,4 +145,118 @@ func TestARefreshLeavesATotalTheStateOfAnUncoveredPeriod(t *testing.T) {
 	if !slices.Contains(s.missedTables(), "months") {
 		t.Errorf("missed: %v", s.missedTables())
 	}
+}
+
+// agedSite has had 10 passengers on each of 21 days, from November 14 to December 4. History has only the last three.
+func agedSite(t *testing.T, resultRows int, sql string) *site {
+	s := newEmptySite(t, engine.Level, 1, func(o *engine.Options) {
+		o.DefaultLateness = secondsPerDay * 1e6
+		o.ResultRows = resultRows
+	})
+	s.begin()
+	s.edit(sql, "")
+	for day := range 21 {
+		s.advance(day*secondsPerDay + 15)
+		s.reading("b0", day*secondsPerDay+10, 10)
+		if day == 17 {
+			s.expireHistory()
+		}
+	}
+	return s
+}
+
+// lateInAgedSite is a time that history covers, on a day that has closed.
+const lateInAgedSite = 18 * secondsPerDay
+
+func TestARepairCorrectsTotalsThatBeganBeforeHistory(t *testing.T) {
+	s := agedSite(t, 100, daysPerBus+totalsOfDays+`
+CREATE STREAMING TABLE years OPTIONS (mqtt_topic 'year/{bus}', payload 'passengers', mqtt_late 'false') AS
+  SELECT year(d) AS y, bus, sum(passengers) AS passengers FROM STREAM days GROUP BY 1, 2;
+CREATE STREAMING TABLE quarters AS SELECT date_trunc('QUARTER', m) AS q, sum(passengers) AS passengers FROM STREAM months GROUP BY 1;`)
+	rules := "groups: [{name: g, rules: [{alert: Few, from: ever, expr: passengers < 210 OR passengers IS NULL}]}]"
+	change := ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}
+	if r := s.add(fsm.ChangeItem(fsm.Change{Change: change}))[0]; r.Verdict != fsm.Applied {
+		t.Fatal(r.Reason)
+	}
+	allAre := func(passengers int) {
+		t.Helper()
+		s.totalsAre(passengers)
+		s.hasPassengers("years", passengers)
+		s.hasPassengers("quarters", passengers)
+		s.isSettled()
+	}
+
+	s.wait(120)
+	before, _ := s.nodes[0].Chain()
+	s.reading("b1", lateInAgedSite, 100)
+	s.wait(120)
+	s.wait(120)
+	allAre(310)
+
+	// The sinks get one row of each table, and none as a command.
+	batches, _, err := s.nodes[0].Outbox().Read(before, 1<<30, 0)
+	s.must(err)
+	var sent []string
+	for _, b := range batches {
+		if !b.OfJob {
+			t.Errorf("not from the repair: %+v", b)
+			continue
+		}
+		sent = append(sent, slices.Repeat([]string{b.Table.Name}, len(b.IDs))...)
+	}
+	slices.Sort(sent)
+	if want := []string{"days", "ever", "fleet", "months", "quarters", "years"}; !slices.Equal(sent, want) {
+		t.Errorf("rows of %q, want %q", sent, want)
+	}
+
+	s.reading("b1", 20*secondsPerDay+370, 1000)
+	s.wait(120)
+	allAre(1310)
+	s.holds("(SELECT count(*) FROM alerts) = 0")
+	if past := s.lateTransitions(); past != nil {
+		t.Errorf("past alerts: %q", past)
+	}
+}
+
+// The planner finds all days in memory, but the repair adds one for which there is no room.
+func TestARepairLeavesTotalsWhoseInputOutgrowsMemory(t *testing.T) {
+	s := agedSite(t, 21, daysPerBus+totalsOfDays)
+	s.reading("b1", lateInAgedSite, 100)
+	s.wait(120)
+	s.hasPassengers("days", 310)
+	s.hasPassengers("months", 210)
+	s.hasPassengers("ever", 210)
+	s.isSettled("months", "ever")
+}
+
+func TestARepairLeavesClosedTotals(t *testing.T) {
+	s := agedSite(t, 100, perMinute("minutes", "", "bus")+`
+CREATE STREAMING TABLE days OPTIONS (mode 'update', allowed_lateness '1 day') AS
+  SELECT date(time) AS d, sum(passengers) AS passengers FROM STREAM minutes WATERMARK time DELAY OF INTERVAL 0 SECONDS GROUP BY 1;`+
+		totalsOfDays)
+	s.reading("b1", lateInAgedSite, 100)
+	s.wait(120)
+	s.hasPassengers("minutes", 310)
+	s.totalsAre(210)
+	s.isSettled("days", "fleet", "months", "ever")
+}
+
+// After the edit, days has no rows of November in memory.
+func TestARepairKeepsThePeriodsThatARestartedInputLacks(t *testing.T) {
+	s := afterWeekend(t, engine.Level, daysPerBus+totalsOfDays)
+	s.edit(strings.Replace(daysPerBus, "BY 1, 2", "BY 1, 2, route", 1), "now")
+	for day := 4; day <= 20; day++ {
+		s.advance(day*secondsPerDay + 15)
+		if day >= 17 {
+			s.reading("b0", day*secondsPerDay+10, 100)
+		}
+		if day == 17 {
+			s.expireHistory()
+		}
+	}
+
+	s.reading("b1", lateInAgedSite, 1000)
+	s.wait(120)
+	s.hasPassengers("months", 1410)
+	s.isSettled("ever")
 }
