@@ -20,7 +20,7 @@ SELECT bus, max(time) AS time, max_by(n, time) FILTER (WHERE n >= 0) AS n FROM S
 CREATE STREAMING TABLE newest AS SELECT * FROM STREAM door QUALIFY row_number() OVER (PARTITION BY bus ORDER BY time DESC) = 1;
 CREATE STREAMING TABLE copied AS SELECT time, bus, n FROM STREAM door;
 CREATE STREAMING TABLE valid AS SELECT time, bus, n FROM STREAM door WHERE n >= 0;
-CREATE STREAMING TABLE full AS SELECT time, bus, n FROM STREAM door WHERE n >= 60;
+CREATE STREAMING TABLE full AS SELECT time, bus, n FROM STREAM door WHERE nullif(n, -1) >= 60;
 CREATE STREAMING TABLE peaks AS SELECT window.start AS time, bus, max(n) AS n
 FROM STREAM door WATERMARK time DELAY OF INTERVAL 2 SECONDS GROUP BY window(time, '10 seconds'), bus;`
 

@@ -94,12 +94,11 @@ func TestRowsThatShareAnAlertHoldItTogether(t *testing.T) {
 	w.expectActive("both are")
 }
 
-func TestOnlyAFilterOnTheRulesColumnsClearsAnAlert(t *testing.T) {
+func TestOnlyAFilterThatRepeatsExprClearsAnAlert(t *testing.T) {
 	const readings = "SELECT time, bus, n FROM STREAM door"
 	for query, want := range map[string][]string{
 		readings + " WHERE n >= 60":                                   nil,
-		readings + " WHERE n > 40 AND n IS NOT NULL":                  nil,
-		readings + " WHERE n > 40":                                    nil,
+		readings + " WHERE n >= 60 AND n IS NOT NULL":                 nil,
 		readings + " WHERE unix_seconds(time) % 1000 = 0 AND n >= 60": {"b0 firing"},
 		readings + " WATERMARK time DELAY OF INTERVAL 1 SECOND QUALIFY lag(time) OVER (PARTITION BY bus ORDER BY time) IS NULL": {"b0 firing"},
 	} {
@@ -122,7 +121,7 @@ func TestOnlyAFilterOnTheRulesColumnsClearsAnAlert(t *testing.T) {
 func TestAFilterInFromDoesNotHideTheEndOfAnAlert(t *testing.T) {
 	const windows = " AS SELECT window.end AS time, bus, max(n) AS n" + doorReadings + "GROUP BY window(time, '2 seconds'), bus;"
 	const tables = latestCounts + `
-		CREATE STREAMING TABLE filtered AS SELECT * FROM STREAM door WHERE n > 20;
+		CREATE STREAMING TABLE filtered AS SELECT * FROM STREAM door WHERE n > 60;
 		CREATE STREAMING TABLE totals AS SELECT bus, max(time) AS time, 80 * min(n) DIV max(n) AS n FROM STREAM door GROUP BY bus;
 		CREATE STREAMING TABLE closed_windows` + windows + "CREATE STREAMING TABLE open_windows OPTIONS (mode 'update')" + windows
 	const limits = "(SELECT * FROM VALUES ('b0', 50), ('b0', 55), ('b1', 50) AS l(bus, most))"
@@ -132,28 +131,27 @@ func TestAFilterInFromDoesNotHideTheEndOfAnAlert(t *testing.T) {
 		query, keys string
 		want        []string
 	}{
-		{"SELECT * FROM door WHERE n > 50", "expr: n > 60", one},
-		{"SELECT * FROM door WHERE n > 50", "expr: n > 60, resolve: n < 20", one},
-		{"SELECT * FROM door WHERE n > 50", "expr: n > 60, resolve: n < 5", both},
-		{"SELECT * FROM door WHERE n > 50", "expr: n > 0", both},
-		{"SELECT * FROM door WHERE n > 50 AND bus <> 'b0'", "expr: n > 60", one},
+		{"SELECT * FROM door WHERE n > 60", "expr: n > 60", one},
+		{"SELECT * FROM door WHERE n > 60", "expr: n > 60, resolve: n < 20", one},
+		{"SELECT * FROM door WHERE n > 60", "expr: n > 60, resolve: n < 5", both},
+		{"SELECT * FROM door WHERE n > 50", "expr: n > 60", both},
+		{"SELECT * FROM door WHERE n > 60 AND bus <> 'b0'", "expr: n > 60", one},
 		{"SELECT * FROM door WHERE n <> 10", "expr: 600 / (n - 10) > 1", both},
-		{"SELECT time, bus, 2 * n AS twice FROM door WHERE 2 * n > 100", "expr: twice > 120", one},
+		{"SELECT time, bus, 2 * n AS twice FROM door WHERE 2 * n > 120", "expr: twice > 120", one},
 		{"SELECT * FROM door WHERE n > 60 AND n < 1000", "expr: n > 60", one},
-		{"SELECT * FROM door WHERE n BETWEEN 60 AND 80", "expr: n BETWEEN 60 AND 80", one},
-		{"SELECT * FROM door d WHERE d.n > 50", "expr: n > 60.5", one},
+		{"SELECT * FROM door d WHERE d.n > 60.5", "expr: n > 60.5", one},
 		{"SELECT * FROM door WHERE unix_seconds(time) < " + fmt.Sprint(clockStart/second+8), "expr: n > 60", both},
-		{"SELECT * FROM door JOIN " + limits + " USING (bus) WHERE n > most", "expr: n > most + 1", one},
-		{"SELECT * FROM (SELECT time, bus, explode(array(n, n - 1)) AS n FROM door) WHERE n > 50", "expr: n > 60", one},
-		{"SELECT * FROM door WHERE n > 50 UNION ALL SELECT * FROM gps WHERE n > 50", "expr: n > 60", one},
-		{"SELECT * FROM filtered WHERE n > 50", "expr: n > 60", one},
-		{"SELECT * FROM latest WHERE n > 50", "expr: n > 60", one},
+		{"SELECT * FROM door JOIN " + limits + " USING (bus) WHERE n > most", "expr: n > most", one},
+		{"SELECT * FROM (SELECT time, bus, explode(array(n, n - 1)) AS n FROM door) WHERE n > 60", "expr: n > 60", one},
+		{"SELECT * FROM door WHERE n > 60 UNION ALL SELECT * FROM gps WHERE n > 60", "expr: n > 60", one},
+		{"SELECT * FROM filtered WHERE n > 60", "expr: n > 60", one},
+		{"SELECT * FROM latest WHERE n > 60", "expr: n > 60", one},
 		{"SELECT * FROM latest WHERE n > 50", "expr: 'true'", one},
 		{"SELECT * FROM totals WHERE n > 50", "expr: 'true'", one},
-		{"SELECT * FROM door WHERE n NOT BETWEEN 0 AND 50", "expr: n > 60", one},
+		{"SELECT * FROM door WHERE n NOT BETWEEN 0 AND 50", "expr: n NOT BETWEEN 0 AND 50", one},
 		{"SELECT time, bus, n + 1 AS m FROM door WHERE n + 1 IN (71, 72)", "expr: 'm IN (71, 72)'", one},
-		{"SELECT * FROM closed_windows WHERE n > 50", "expr: n > 60", one},
-		{"SELECT * FROM open_windows WHERE n > 50", "expr: n > 60", one},
+		{"SELECT * FROM closed_windows WHERE n > 60", "expr: n > 60", one},
+		{"SELECT * FROM open_windows WHERE n > 60", "expr: n > 60", one},
 	} {
 		for _, from := range []string{"v", `"(` + c.query + `)"`} {
 			w := sourceNetwork(t, engine.Level, tables+"CREATE VIEW v AS "+c.query, "by: [bus], from: "+from+", "+c.keys)
@@ -178,6 +176,7 @@ func TestAFilterThatPicksReadingsClearsNoAlert(t *testing.T) {
 	for _, c := range []struct{ source, where, expr string }{
 		{"door", "n IN (10, 70)", "n = 70"},
 		{"door", "n <> 0", "n > 60"},
+		{"door", "n > 0", "n > 60"},
 		{"door", "n BETWEEN 1 AND 100", "n > 60"},
 		{"door", "n BETWEEN 1 AND 100", "n > 60 OR n < -5"},
 		{"door", "n >= 10", "n = 70"},
@@ -185,6 +184,7 @@ func TestAFilterThatPicksReadingsClearsNoAlert(t *testing.T) {
 		{"door", "string(n) LIKE '_0'", "n > 60"},
 		{"door", "nullif(n, 0) IS NOT NULL", "n > 60"},
 		{"latest", "n <> 0", "n > 60"},
+		{"latest", "n > 0", "n > 60"},
 		{"latest", "n > 0", "nullif(n, 0) > 60"},
 	} {
 		query := fmt.Sprintf("SELECT * FROM STREAM %s WHERE %s", c.source, c.where)
@@ -225,7 +225,7 @@ func TestAChannelThatTheRuleRepeatsStillPicksReadings(t *testing.T) {
 func TestASubqueryKeepsTheOrderOfReadings(t *testing.T) {
 	for _, source := range []string{"door", "latest"} {
 		for _, backlog := range []bool{false, true} {
-			w := sourceNetwork(t, engine.Level, latestCounts, "from: (SELECT * FROM "+source+" WHERE n > 50), expr: n > 60, value: n")
+			w := sourceNetwork(t, engine.Level, latestCounts, "from: (SELECT * FROM "+source+" WHERE n > 60), expr: n > 60, value: n")
 			l := w.links[0]
 			w.read(l, 10)
 			l.down = backlog
@@ -245,7 +245,7 @@ func TestASubqueryKeepsTheOrderOfReadings(t *testing.T) {
 }
 
 func TestAnAlertOnASubqueryResolvesOnceTheLevelHasRisen(t *testing.T) {
-	w := sourceNetwork(t, feature.AlertSources.Level()-1, "", "from: (SELECT * FROM door WHERE n > 50), expr: n > 60, by: [bus]")
+	w := sourceNetwork(t, feature.AlertSources.Level()-1, "", "from: (SELECT * FROM door WHERE n > 60), expr: n > 60, by: [bus]")
 	w.read(w.links[0], 70)
 	w.read(w.links[0], 10)
 	w.expectActive("before", "b0 firing")

@@ -19,14 +19,6 @@ func Subscripted(e Expr) (container, index Expr) {
 	return nil, nil
 }
 
-// Negated returns x if e is NOT x, and otherwise nil.
-func Negated(e Expr) Expr {
-	if n, ok := e.(*not); ok {
-		return n.e
-	}
-	return nil
-}
-
 // CallArgs returns the arguments of a call of the named function, and nil for any other expression.
 func CallArgs(e Expr, name string) []Expr {
 	if call, ok := e.(*scalar); ok && call.name == name {

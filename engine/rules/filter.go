@@ -12,8 +12,8 @@ import (
 )
 
 // A table such as SELECT * FROM STREAM freezers WHERE celsius > -15 leaves out the readings that would clear an alert.
-// A rule on such a table therefore reads the stream through a filterView, which shows those readings too. They can
-// clear an alert, but never start one.
+// A rule whose expr repeats that filter therefore reads the stream through a filterView, which shows those readings
+// too. They can clear an alert, but never start one.
 
 // filterView is a chain of filters and projections from a stream to the table that a rule reads.
 type filterView struct {
@@ -28,8 +28,8 @@ type filterStage struct {
 	project *plan.Project
 	columns []int // the outputs of project that are needed
 
-	// The conditions of a filter read only columns that the rule judges too. Its selectors read others, such as the name
-	// of a channel, so the readings that they leave out are about something else.
+	// The conditions of a filter repeat the rule's expr. Its other terms are selectors, such as the name of a channel or
+	// a range of valid values. The rule does not see the readings that they leave out.
 	conditions, selectors []expr.Expr
 
 	// picksValues says that a selector reads only judged columns, as in event IN ('open', 'closed'). It may leave out
@@ -87,12 +87,11 @@ func findFilterView(catalog *ddl.Catalog, scan *plan.Scan, judged []int, cond ex
 	}
 }
 
-// splitFilter sorts the terms of a filter. A term on judged columns is a condition if it is a threshold, or if it is all
-// of cond, the rule's expr, and so passes no healthy reading. A mere part of cond may be the name of a channel.
+// splitFilter sorts the terms of a filter. A term is a condition only if it is all of cond, the rule's expr, and so passes
+// no healthy reading. Another bound may drop a sentinel value, and a mere part of cond may be the name of a channel.
 func splitFilter(f *plan.Filter, judged []int, cond expr.Expr) (s filterStage) {
-	terms := plan.SplitAnd(f.Cond)
-	for _, term := range terms {
-		isCondition := cond != nil && (term.String() == cond.String() || isThreshold(term, terms, cond))
+	for _, term := range plan.SplitAnd(f.Cond) {
+		isCondition := cond != nil && term.String() == cond.String()
 		readsOthers := slices.ContainsFunc(expr.Columns(nil, term), func(c int) bool { return !slices.Contains(judged, c) })
 		if !readsOthers && isCondition {
 			s.conditions = append(s.conditions, term)
@@ -104,52 +103,6 @@ func splitFilter(f *plan.Filter, judged []int, cond expr.Expr) (s filterStage) {
 		s.selectors = append(s.selectors, term)
 	}
 	return s
-}
-
-// isThreshold reports whether one of the terms of a filter bounds a value that cond compares by size too. Other bounds
-// select codes, channels or valid readings. So do the two ends of a range, unless cond has one of them.
-func isThreshold(term expr.Expr, terms []expr.Expr, cond expr.Expr) bool {
-	isInCond := func(e expr.Expr) bool {
-		return slices.ContainsFunc(plan.SplitAnd(cond), func(part expr.Expr) bool { return part.String() == e.String() })
-	}
-
-	return isBound(term) && slices.ContainsFunc(comparedValues(term), func(value string) bool {
-		ignoresValue := func(e expr.Expr) bool { return !slices.Contains(comparedValues(e), value) }
-		bounds := slices.DeleteFunc(slices.Clone(terms), ignoresValue)
-		return !ignoresValue(cond) && (len(bounds) == 1 || slices.ContainsFunc(bounds, isInCond))
-	})
-}
-
-// comparedValues returns the texts of the expressions that a condition compares by size, except for constants.
-func comparedValues(e expr.Expr) (values []string) {
-	op, _ := expr.OperatorOf(e)
-	for _, x := range e.Children() {
-		switch {
-		case op == "and", op == "or", expr.Negated(e) != nil:
-			values = append(values, comparedValues(x)...)
-		case isBound(e) && !plan.IsConstant(x):
-			for len(expr.PassedOn(x)) == 1 { // a cast
-				x = expr.PassedOn(x)[0]
-			}
-			values = append(values, x.String())
-		}
-	}
-	return values
-}
-
-// isBound reports whether a condition consists of comparisons by size.
-func isBound(e expr.Expr) bool {
-	if negated := expr.Negated(e); negated != nil {
-		return isBound(negated)
-	}
-
-	switch op, args := expr.OperatorOf(e); op {
-	case "<", "<=", ">", ">=":
-		return true
-	case "and", "or":
-		return isBound(args[0]) && isBound(args[1])
-	}
-	return false
 }
 
 // ruleCondition returns the column of a rule's query that has its expr.

@@ -13,8 +13,8 @@ import (
 	"signalbox/engine/stream"
 )
 
-// A subquery or view in from is a part of the rule's own query, so its WHERE would hide the rows that end an alert. Such
-// a rule runs a second time without the conditions of that WHERE. The rows that only this run has count as those that a
+// A subquery or view in from is a part of the rule's own query, so a WHERE that repeats expr would hide all rows that end
+// an alert. Such a rule runs a second time without those terms. The rows that only this run has count as those that a
 // table leaves out (see filter.go): they can clear an alert, but never start one.
 
 // ownFilter is the query of a rule without the conditions of its filters.
