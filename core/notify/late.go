@@ -35,7 +35,7 @@ func (w *worker) takeLate(t alert.Transition) {
 	if !w.r.summarizesLate() && !w.asksForLate(&t) {
 		return
 	}
-	if w.n.opts.State.Silences().Of(t.ID, t.Group, t.Rule, t.Labels) != nil {
+	if w.n.opts.State.Silences().Of(t.ID, t.Group, t.Rule, t.Labels, w.features()) != nil {
 		return
 	}
 

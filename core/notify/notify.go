@@ -38,6 +38,7 @@ type State interface {
 	Trace(group, rule string, labels []alert.Label) (alert.Trace, bool) // what a rule measured in the last hour
 	Rules() []alert.Rule
 	Silences() alert.Silences
+	Level() int // the feature level of the cluster
 }
 
 // Options configures a Notifier.

@@ -23,6 +23,7 @@ import (
 	"signalbox/deploy/dev/suite"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
 )
 
 // world is a cluster as receivers see it, and the other side.
@@ -84,6 +85,7 @@ func newWorld(t *testing.T, receivers string) *world {
 }
 
 func (w *world) Outbox() *outbox.Outbox { return w.ob }
+func (w *world) Level() int             { return feature.NewestLevel }
 func (w *world) Documents(k ddl.Kind) []ddl.Document {
 	if k == ddl.KindPage && w.pages != nil {
 		return w.pages

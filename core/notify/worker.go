@@ -19,6 +19,7 @@ import (
 	"signalbox/core/notify/service"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
 	"signalbox/internal/mqttclient"
 	"signalbox/internal/routine"
 )
@@ -447,10 +448,12 @@ func (w *worker) assumeSent(s alert.State, id, group, rule string, labels []aler
 	if !s.On() || since >= w.takeoverTime.UnixMicro() || !w.mayHaveMatched(group, rule, labels) {
 		return
 	}
-	if x := w.n.opts.State.Silences().Of(id, group, rule, labels); x == nil || since < x.Since {
+	if x := w.n.opts.State.Silences().Of(id, group, rule, labels, w.features()); x == nil || since < x.Since {
 		w.toldFiring[id] = true
 	}
 }
+
+func (w *worker) features() feature.Set { return feature.At(w.n.opts.State.Level()) }
 
 // mayHaveMatched reports whether an alert matches the receiver, or may have opened an incident there while it had a
 // different severity.
@@ -509,7 +512,7 @@ func (w *worker) filterSilenced(quiet bool) {
 		return
 	}
 	maps.DeleteFunc(w.changes, func(_ string, n *change) bool {
-		if n.restates || (!quiet && silences.Of(n.ID, n.Group, n.Rule, n.Labels) == nil) {
+		if n.restates || (!quiet && silences.Of(n.ID, n.Group, n.Rule, n.Labels, w.features()) == nil) {
 			return false
 		}
 		n.opened = nil

@@ -31,7 +31,7 @@ const DoRepeat = "repeat"
 // Action is a request to silence, acknowledge or close alerts, or to undo a silence or an acknowledgement.
 type Action struct {
 	Do      string
-	Match   []string // see ParseMatchers; the label id selects a single alert
+	Match   []string // see ParseMatchers; id also selects a single alert by its ID
 	Silence uint64   // the ID of the silence that DoUnsilence ends
 
 	// From and Until are the start and end of a new silence, in µs. If From is 0, the silence starts now. If Until is
@@ -100,18 +100,26 @@ type Silence struct {
 type Silences []Silence
 
 // Of returns the silence that covers an alert and ends last, or nil.
-func (l Silences) Of(id, group, rule string, labels []Label) (found *Silence) {
-	if len(l) == 0 {
-		return nil
-	}
-
-	labels = append(slices.Clip(labels), Label{alertIDMatcher, id})
+func (l Silences) Of(id, group, rule string, labels []Label, features feature.Set) (found *Silence) {
 	for i := range l {
-		if longer := found == nil || l[i].Until > found.Until; longer && !l[i].Scheduled && l[i].Match.Match(group, rule, labels) {
+		longer := found == nil || l[i].Until > found.Until
+		if longer && !l[i].Scheduled && l[i].Match.matchAlert(id, group, rule, labels, features) {
 			found = &l[i]
 		}
 	}
 	return found
+}
+
+// matchAlert is Match for the matchers of an action. The name id stands for the alert's ID in a matcher that spells that
+// ID out, and otherwise for a label, such as a device key. So id=~"b.*" does not select the IDs that begin with b.
+func (ms Matchers) matchAlert(id, group, rule string, labels []Label, features feature.Set) bool {
+	withID := append(slices.Clip(labels), Label{alertIDMatcher, id})
+	return !slices.ContainsFunc(ms, func(m Matcher) bool {
+		if features.Has(feature.IDLabels) && !strings.Contains(m.Value, id) {
+			return !Matchers{m}.Match(group, rule, labels)
+		}
+		return !Matchers{m}.Match(group, rule, withID)
+	})
 }
 
 // Ack records who has acknowledged an alert, why and when.
@@ -159,7 +167,8 @@ func (s *Set) unsilence(ends func(Silence) bool, now int64) (n int) {
 			labels, _ := r.def.expand(r.packed[k], r.peekTexts(k), s.templateLimits(), false)
 			acknowledged := r.peekTexts(k).ack != nil && s.features.Has(feature.AlertDefaults)
 			needsReport := !acknowledged && (reportsAll || key.At() >= x.Since-lateReading)
-			if key.Emitted() != pending && needsReport && s.silences.Of(r.def.id(r.packed[k]), r.def.Group, r.def.Name, labels) == nil {
+			silenced := s.silences.Of(r.def.id(r.packed[k]), r.def.Group, r.def.Name, labels, s.features) != nil
+			if key.Emitted() != pending && needsReport && !silenced {
 				r.update(k, func(a instance) { a.report(now, "the silence ended") })
 			}
 		})
@@ -304,7 +313,7 @@ func (s *Set) eachMatching(match Matchers, f func(r *ruleState, k int32)) (n int
 			}
 
 			labels, _ := r.def.expand(r.packed[k], r.peekTexts(int32(k)), s.templateLimits(), false)
-			if match.Match(r.def.Group, r.def.Name, append(labels, Label{alertIDMatcher, r.def.id(r.packed[k])})) {
+			if match.matchAlert(r.def.id(r.packed[k]), r.def.Group, r.def.Name, labels, s.features) {
 				f(r, int32(k))
 				n++
 			}

@@ -72,6 +72,40 @@ func TestSilenceAckAndClose(t *testing.T) {
 	}
 }
 
+// The ID of an alert is hexadecimal, so a pattern for the label id may fit it too.
+func TestALabelNamedID(t *testing.T) {
+	for _, c := range []struct {
+		level       int
+		match, want string // $ID is the ID of b's alert
+	}{
+		{feature.NewestLevel, "id=b", "b"},
+		{feature.NewestLevel, "id!=b", "a"},
+		{feature.NewestLevel, "id=$ID", "b"},
+		{feature.NewestLevel, "id!=$ID", "a"},
+		{feature.NewestLevel, "id=~a|$ID", "ab"},
+		{feature.NewestLevel, "id=~[0-9a-f].+", ""},
+		{feature.IDLabels.Level() - 1, "id=b", ""},
+		{feature.IDLabels.Level() - 1, "id=$ID", "b"},
+	} {
+		r := testRule()
+		r.Labels = []Label{{"id", "{{ $labels.k }}"}}
+		s := newSet(t, r)
+		s.Attach(detached{}, feature.At(c.level))
+		s.Observe(0, rowsOf(row{"a", 0, yes, null, ""}), Observation{})
+		id := s.Observe(0, rowsOf(row{"b", 0, yes, null, ""}), Observation{})[0].ID
+
+		match := []string{strings.ReplaceAll(c.match, "$ID", id)}
+		act(t, s, Action{Do: DoSilence, Match: match, For: second}, second)
+		act(t, s, Action{Do: DoAck, Match: match}, second)
+		for _, a := range s.Active() {
+			selected := strings.Contains(c.want, a.Labels[0].Value)
+			if (a.Silenced != nil) != selected || (a.Acked != nil) != selected {
+				t.Errorf("%+v: %+v", c, a)
+			}
+		}
+	}
+}
+
 // What still fires is reported when a silence ends; before level 2 only what began during it.
 func TestSilenceEnds(t *testing.T) {
 	s := newSet(t, testRule())

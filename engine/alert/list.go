@@ -73,7 +73,7 @@ func (c *ReadView) list(wanted func(emitted alertstate.State) bool) []Active {
 			}
 			a.Annotations = withAge(withDoubt(a.Annotations, &x.machine), &x.machine, &x.text)
 
-			a.Acked, a.Silenced = x.text.ack, c.silences.Of(a.ID, a.Group, a.Rule, a.Labels)
+			a.Acked, a.Silenced = x.text.ack, c.silences.Of(a.ID, a.Group, a.Rule, a.Labels, c.features)
 			out = append(out, a)
 		})
 		lists.Sort(out[from:], func(a, b Active) int { return strings.Compare(a.ID, b.ID) })

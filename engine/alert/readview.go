@@ -8,6 +8,7 @@ import (
 	"signalbox/engine/column/codec"
 	"signalbox/engine/column/cow"
 	"signalbox/internal/alerttemplate"
+	"signalbox/internal/feature"
 )
 
 // ReadView is a copy-on-write snapshot of a Set.
@@ -25,6 +26,7 @@ type ReadView struct {
 	lastSilence uint64
 	watched     map[string]int64
 	version     byte
+	features    feature.Set
 	limits      alerttemplate.Limits
 }
 
@@ -73,6 +75,7 @@ func (s *Set) ListView(lock sync.Locker) *ReadView { return s.view(lock, true) }
 
 func (s *Set) view(lock sync.Locker, listing bool) *ReadView {
 	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: versionWith(s.features)}
+	c.features = s.features
 	c.limits = s.templateLimits()
 	if !listing {
 		c.watched = maps.Clone(s.watched)

@@ -420,4 +420,6 @@ const (
 	ColumnarResults
 	// RetiredInBackfills keeps a retired device out of the tables that a backfill recomputes, as other jobs do.
 	RetiredInBackfills
+	// IDLabels lets silences and other actions select alerts by a label named id, which the ID of the alert used to hide.
+	IDLabels
 )
