@@ -30,6 +30,17 @@
     - rises_per_day
     - unusual_for_this_line
 
+- reason: >-
+    With late_data 'report', an import skips a time-weighted table that has missed readings, because its sorted replay would add
+    them to closed rows. The import gives the command that recomputes the table.
+  operations: [import, import-device]
+  recipes:
+    - energy_cost_with_price
+    - long_machine_each_state
+    - mean_readings_come_irregularly
+    - much_counter_rise_per
+    - much_energy_that_from
+
 - reason: Without state_ttl, lead waits a day for the next reading, so its rows depend on arrival time.
   recipes: [next_value]
   cannot_apply: true
