@@ -18,7 +18,7 @@ STEPS  := ./core/fsm ./core/catalog ./simulator/backfilltest
 SINGLE := ./core/recompute/matrix ./cmd/signalbox/discover/... ./edge/decode/... ./edge/session ./edge/wire ./edge/recording \
 	./edge/reduce/reducesql
 # LIGHT has long tests of sequential logic. They run without the detector, which gets the unit tests and those with MQTT.
-LIGHT  := ./core/history ./core/notify ./core/pgwire
+LIGHT  := ./core/api ./core/history ./core/notify ./core/pgwire ./core/recompute/replay ./edge/reduce
 # The detector does not instrument these: they share nothing, and take up to five times as long under it.
 # None of them may use sync.Map, as modernc.org/sqlite does: the linker would keep that copy of its generic code for the
 # whole program, and the detector would report races in encoding/json. TestTheRaceDetectorSeesSyncMap checks that.

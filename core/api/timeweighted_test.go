@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"signalbox/core/web/series"
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/column"
 )
@@ -138,7 +139,7 @@ func TestTimeWeightedAggregatesTreatTheRangeAsWhere(t *testing.T) {
 		"SELECT id, AGG FROM (SELECT time, id, a.state, b.n FROM m a JOIN m b USING (id, time)) WHERE RANGE GROUP BY id",
 		"SELECT AGG FROM (SELECT time, max(state) AS state, sum(n) AS n FROM m GROUP BY time) WHERE RANGE",
 	}
-	for seed := range uint64(12) {
+	for seed := range sample.Count(t, uint64(12)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		var readings []machineReading
 		for _, quarter := range rng.Perm(400)[:5+rng.IntN(40)] {

@@ -9,6 +9,7 @@ import (
 
 	"signalbox/core/fsm/job"
 	"signalbox/core/history"
+	"signalbox/deploy/dev/sample"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -149,7 +150,7 @@ func (f *fleet) replay(t *testing.T, o Options) outcome {
 
 func TestColumnarReplayEqualsEntryByEntry(t *testing.T) {
 	late := 0
-	for seed := range uint64(4) {
+	for seed := range sample.Count(t, uint64(4)) {
 		f := newFleet(t, seed)
 		part := engine.Period{From: start + f.Int64N(200)*second, To: start + (250+f.Int64N(100))*second}
 		for _, table := range f.live.Readers("bus") {
