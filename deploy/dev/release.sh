@@ -9,7 +9,7 @@ if [ "$1" = --build ]; then
   mkdir src
   git -C "$root" archive "$2" | tar x -C src
   programs=("${@:3}")
-  CGO_ENABLED=0 GOGC=400 nice go build -C src -trimpath -buildvcs=false -gcflags=all=-dwarf=false -ldflags '-s -w' \
+  CGO_ENABLED=0 GOGC=400 go build -C src -trimpath -buildvcs=false -gcflags=all=-dwarf=false -ldflags '-s -w' \
     -o "$PWD/" "${programs[@]/#/./cmd/}"
   rm -rf src
   exit
