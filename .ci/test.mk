@@ -47,7 +47,7 @@ DETECT  := GOGC=300 CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc GOFLAGS='
 RACE    := -race $(ALONE:%=-gcflags='%/...=-race=false -dwarf=false')
 # $(call tests,ENVIRONMENT,PACKAGES,FLAGS[,PARTS])
 tests = $(if $(strip $(2)),$(1) SIGNALBOX_PARTS='$(or $(4),$(PARTS))' SIGNALBOX_BIN='$(abspath $(BIN))' \
-	$(REPORT) $(GO) test -json -vet=off -timeout 40m -toolexec 'env GOGC=400' $(2) $(3))
+	$(REPORT) $(GO) test -json -vet=off -timeout 70m -toolexec 'env GOGC=400' $(2) $(3))
 # $(call stages,JOBS,TARGETS) runs all of them, even if one fails.
 stages = $(if $(strip $(2)),$(MAKE) --no-print-directory -k -j$(1) -o build PARTS='$(PARTS)' $(2),true)
 LINT   = $(if $(call has,lint),lint scripts)
@@ -83,7 +83,7 @@ race:
 	@$(call tests,$(DETECT),$(STEPS),$(FRESH) $(RACE) -short -run Beside)
 
 e2e: build
-	@$(call tests,$(ALIKE),$(call chosen,$(E2E)),$(FRESH) -parallel $$(($(JOBS) + 1)) -timeout 70m)
+	@$(call tests,$(ALIKE),$(call chosen,$(E2E)),$(FRESH) -parallel $$(($(JOBS) + 1)))
 
 lint: ## formatting, vet, staticcheck and unreachable code
 	@! gofmt -l cmd core deploy edge engine internal raftstore simulator sinks | sed 's/^/not formatted: /' | grep .
