@@ -72,7 +72,10 @@ func TestSurface(t *testing.T) {
 type surface struct {
 	*story
 	at, broker string
-	watchers   map[string]*watcher
+	// early has every message from the start. A later subscriber may miss the reason why an alert ended, because the
+	// node republishes that state without it.
+	early    *watcher
+	watchers map[string]*watcher // by filter, since its question was first asked
 }
 
 func newSurface(t *testing.T) *surface {
@@ -90,6 +93,8 @@ func newSurface(t *testing.T) *surface {
 			t.Fatal(err)
 		}
 	}
+	s.early = watch(t, "tcp://"+s.broker, "early", "signalbox/#")
+
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -239,7 +244,10 @@ func (s *surface) mqtt(_ context.Context, filter string) (any, error) {
 		s.watchers[filter] = w
 	}
 	answer := map[string]any{}
-	for _, m := range w.all() {
+	for _, m := range slices.Concat(s.early.all(), w.all()) {
+		if !strings.HasPrefix(m.topic, strings.TrimSuffix(filter, "#")) {
+			continue
+		}
 		var v any
 		if err := json.Unmarshal(m.payload, &v); err != nil {
 			return nil, err
