@@ -48,21 +48,26 @@ RACE    := -race $(ALONE:%=-gcflags='%/...=-race=false -dwarf=false')
 # $(call tests,ENVIRONMENT,PACKAGES,FLAGS[,PARTS])
 tests = $(if $(strip $(2)),$(1) SIGNALBOX_PARTS='$(or $(4),$(PARTS))' SIGNALBOX_BIN='$(abspath $(BIN))' \
 	$(REPORT) $(GO) test -json -vet=off -timeout 70m -toolexec 'env GOGC=400' $(2) $(3))
-# $(call stages,JOBS,TARGETS) runs all of them, even if one fails.
-stages = $(if $(strip $(2)),$(MAKE) --no-print-directory -k -j$(1) -o build PARTS='$(PARTS)' $(2),true)
-LINT   = $(if $(call has,lint),lint scripts)
-LIVE   = e2e $(call has,race) servers $(if $(call has,unit),short-sim) $(call has,sim cross nexmark)
+SUBMAKE = $(MAKE) --no-print-directory -o build PARTS='$(PARTS)'
+# $(call stages,TARGETS[,WRAPPER]) runs them one after the other, even if one fails.
+stages = status=0; for stage in $(1); do $(2) $(SUBMAKE) $$stage || status=1; done; exit $$status
 
-.PHONY: test integration phases deps deterministic servers race e2e lint scripts short-sim sim cross chaos nexmark
+.PHONY: test integration phases background live deps deterministic servers race e2e lint scripts short-sim sim cross chaos nexmark
 
 test: phases ## unit tests, a short simulation and MQTT to an alert; needs only Go
 integration: phases ## everything else, installing what it needs; one part: PART=cassandra
 
 phases: $(if $(call goal,integration),deps) build
 	@rm -rf $(RESULTS)
-	@$(call stages,1,$(LINT))
-	@status=0; $(call stages,1,deterministic) || status=1; \
-		$(call stages,$$(($(JOBS) > 1 ? 2 : 1)),$(LIVE)) || status=1; $(BIN)/testreport $(RESULTS); exit $$status
+	@$(call stages,$(if $(call has,lint),lint scripts))
+	@$(SUBMAKE) -k -j$$(($(JOBS) > 1 ? 2 : 1)) background live; status=$$?; $(BIN)/testreport $(RESULTS); exit $$status
+
+# Servers, browsers and simulated fleets use CPU time for as long as they run, so a test that has to share the cores
+# costs more in total. Their stages therefore take turns, and those that only compute get the time that is left over.
+live:
+	+@$(call stages,e2e $(call has,race) servers $(if $(call has,unit),short-sim) $(call has,sim nexmark))
+background:
+	+@$(call stages,deterministic $(call has,cross),nice)
 
 deps: ## install what make integration needs
 	@bash deploy/dev/install.sh $(PART)
@@ -83,7 +88,7 @@ race:
 	@$(call tests,$(DETECT),$(STEPS),$(FRESH) $(RACE) -short -run Beside)
 
 e2e: build
-	@$(call tests,$(ALIKE),$(call chosen,$(E2E)),$(FRESH) -parallel $$(($(JOBS) + 1)))
+	@$(call tests,$(ALIKE),$(call chosen,$(E2E)),$(FRESH))
 
 lint: ## formatting, vet, staticcheck and unreachable code
 	@! gofmt -l cmd core deploy edge engine internal raftstore simulator sinks | sed 's/^/not formatted: /' | grep .
