@@ -17,7 +17,7 @@ import (
 func TestSuperset(t *testing.T) {
 	suite.Part(t, "superset")
 	url := devservices.Superset(t)
-	chromium, err := exec.LookPath("chromium")
+	chromium, err := exec.LookPath("chromium-headless-shell")
 	devservices.Require(t, "Chromium", err)
 	n := start(t, true, nil)
 	out, err := exec.Command("python3", "testdata/clients/superset.py", url, "postgresql+psycopg2://ann@"+n.addr+"/depot").CombinedOutput()

@@ -19,7 +19,7 @@ require() {
   for part; do
     case $part in
       breadth) require influxdb mqtt; want_postgres; want psql postgresql-client; python_packages spark/python.sh ;;
-      browser) require mqtt; want chromium chromium; jars axe.sh; npm_packages oidc/provider.sh ;;
+      browser) require mqtt; want chromium-headless-shell chromium-headless-shell; jars axe.sh; npm_packages oidc/provider.sh ;;
       cassandra) require mqtt; jars jars.sh cassandra; python_packages cassandra/cqlsh.sh --version ;;
       chaos) require cassandra; want ip iproute2; want nft nftables ;;
       cross | root | sampled | sim | slow) ;;
@@ -62,11 +62,11 @@ require() {
         python_packages spark/lint.sh
         ;;
       superset)
-        want chromium chromium
+        want chromium-headless-shell chromium-headless-shell
         /usr/bin/python3 -c "import ensurepip" 2>/dev/null || need+=(python3-venv)
         python_packages superset/superset.sh
         ;;
-      upgrade) require mqtt; want_postgres; want chromium chromium; jars jars.sh cassandra ;;
+      upgrade) require mqtt; want_postgres; want chromium-headless-shell chromium-headless-shell; jars jars.sh cassandra ;;
       zeromq) /usr/bin/python3 -c 'import zmq' 2>/dev/null || need+=(python3-zmq) ;;
       *) echo "install.sh: there is no part \"$part\"; the parts are ${all[*]}" >&2; exit 2 ;;
     esac

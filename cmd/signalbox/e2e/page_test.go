@@ -34,7 +34,7 @@ type browser struct {
 
 func openBrowser(t *testing.T, url string) *browser {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
+	path, err := exec.LookPath("chromium-headless-shell")
 	devservices.Require(t, "Chromium", err)
 	opts := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.ExecPath(path))
 	allocator, cancel := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), opts...)
