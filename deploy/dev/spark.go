@@ -51,8 +51,8 @@ func sparkJava(t testing.TB) string {
 	return "JAVA_HOME=" + fetch(t, "Java 17", "java17.sh")
 }
 
-// quickJVM suits processes that end before the best compiler pays.
-const quickJVM = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+// quickJVM suits processes that spend most of their time loading classes, and end before the best compiler pays.
+const quickJVM = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote"
 
 // sparkCommand is the command line of one of Spark's programs.
 func sparkCommand(t testing.TB, program string, args ...string) []string {
