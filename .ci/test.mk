@@ -18,7 +18,7 @@ STEPS  := ./core/fsm ./core/catalog ./simulator/backfilltest
 SINGLE := ./core/recompute/matrix ./cmd/signalbox/discover/... ./edge/decode/... ./edge/session ./edge/wire ./edge/recording \
 	./edge/reduce/reducesql
 # LIGHT has long tests of sequential logic. They run without the detector, which gets the unit tests and those with MQTT.
-LIGHT  := ./core/api ./core/history ./core/notify ./core/pgwire ./core/recompute/replay ./edge/reduce
+LIGHT  := ./core ./core/api ./core/history ./core/notify ./core/pgwire ./core/recompute/replay ./edge/reduce
 # The detector does not instrument these: they share nothing, and take up to five times as long under it.
 # None of them may use sync.Map, as modernc.org/sqlite does: the linker would keep that copy of its generic code for the
 # whole program, and the detector would report races in encoding/json. TestTheRaceDetectorSeesSyncMap checks that.
@@ -49,10 +49,10 @@ RACE    := -race $(ALONE:%=-gcflags='%/...=-race=false -dwarf=false')
 tests = $(if $(strip $(2)),$(1) SIGNALBOX_PARTS='$(or $(4),$(PARTS))' SIGNALBOX_BIN='$(abspath $(BIN))' \
 	$(REPORT) $(GO) test -json -vet=off -timeout 70m -toolexec 'env GOGC=400' $(2) $(3))
 SUBMAKE = $(MAKE) --no-print-directory -o build PARTS='$(PARTS)'
-# $(call stages,TARGETS[,WRAPPER]) runs them one after the other, even if one fails.
-stages = status=0; for stage in $(1); do $(2) $(SUBMAKE) $$stage || status=1; done; exit $$status
+# $(call stages,TARGETS) runs them one after the other, even if one fails.
+stages = status=0; for stage in $(1); do $(SUBMAKE) $$stage || status=1; done; exit $$status
 
-.PHONY: test integration phases background live deps deterministic servers race e2e lint scripts short-sim sim cross chaos nexmark
+.PHONY: test integration phases first-lane second-lane deps deterministic servers race e2e lint scripts short-sim sim cross chaos nexmark
 
 test: phases ## unit tests, a short simulation and MQTT to an alert; needs only Go
 integration: phases ## everything else, installing what it needs; one part: PART=cassandra
@@ -60,14 +60,14 @@ integration: phases ## everything else, installing what it needs; one part: PART
 phases: $(if $(call goal,integration),deps) build
 	@rm -rf $(RESULTS)
 	@$(call stages,$(if $(call has,lint),lint scripts))
-	@$(SUBMAKE) -k -j$$(($(JOBS) > 1 ? 2 : 1)) background live; status=$$?; $(BIN)/testreport $(RESULTS); exit $$status
+	@$(SUBMAKE) -k -j$$(($(JOBS) > 1 ? 2 : 1)) first-lane second-lane; status=$$?; $(BIN)/testreport $(RESULTS); exit $$status
 
-# Servers, browsers and simulated fleets use CPU time for as long as they run, so a test that has to share the cores
-# costs more in total. Their stages therefore take turns, and those that only compute get the time that is left over.
-live:
-	+@$(call stages,e2e $(call has,race) servers $(if $(call has,unit),short-sim) $(call has,sim nexmark))
-background:
-	+@$(call stages,deterministic $(call has,cross),nice)
+# Two lanes of stages run side by side. The Spark jobs, browsers and simulated fleets of e2e use CPU time for as long as
+# they run, so they cost more in total if they have to share the cores. The stages beside e2e therefore have low priority.
+first-lane:
+	+@$(call stages,e2e $(call has,race))
+second-lane:
+	+@$(call stages,deterministic $(call has,cross) servers $(if $(call has,unit),short-sim) $(call has,sim nexmark))
 
 deps: ## install what make integration needs
 	@bash deploy/dev/install.sh $(PART)
@@ -77,10 +77,10 @@ $(BIN)/testreport: $(wildcard deploy/dev/testreport/*.go)
 	@$(ALIKE) $(GO) build -o $@ ./$(<D)
 
 deterministic:
-	@$(call tests,GOGC=300 $(ALIKE),$(call chosen,$(CACHED)))
+	@$(call tests,GOGC=300 $(ALIKE) nice env,$(call chosen,$(CACHED)))
 
 servers: build
-	@$(call tests,$(ALIKE),$(call chosen,./...,$(CACHED) $(RACED) $(E2E) $(SIM)),$(FRESH))
+	@$(call tests,GOGC=300 $(ALIKE),$(call chosen,./...,$(CACHED) $(RACED) $(E2E) $(SIM)),$(FRESH))
 
 race:
 	@$(call tests,$(DETECT),$(RACED),$(FRESH) $(RACE))
@@ -115,7 +115,7 @@ sim: ## cluster simulation: SEED=7 or SEED=1-100, JOBS at a time; without SEED, 
 	@$(ALIKE) $(REPORT) $(GO) test -C $(SIM) -vet=off -timeout 0 -v -run TestSimulation -jobs $(JOBS) \
 		$(if $(SEED),-seeds $(SEED),-seeds $(FIRST_SEED)-9999999 -budget 2m) $(ARGS)
 
-ARM = GOGC=400 $(ALIKE) $(REPORT) env GOOS=linux $(1) $(GO) build -ldflags '$(LDFLAGS)'
+ARM = GOGC=400 $(ALIKE) $(REPORT) nice env GOOS=linux $(1) $(GO) build -ldflags '$(LDFLAGS)'
 cross: ## cross-compile the agent for ARM
 	@$(call ARM,GOARCH=arm64) -o $(BIN)/arm64/signalbox-edge ./cmd/signalbox-edge
 	@$(call ARM,GOARCH=arm GOARM=7) -o $(BIN)/armv7/signalbox-edge ./cmd/signalbox-edge

@@ -12,6 +12,7 @@ import (
 
 	"signalbox/core/catalog"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/suite"
 	"signalbox/edge/wire"
 	"signalbox/internal/condition"
 	"signalbox/internal/lists"
@@ -246,6 +247,7 @@ func unlisted(from, to int) (lines string) {
 }
 
 func TestAFurtherDeviceIsNotified(t *testing.T) {
+	suite.Slow(t)
 	bubble.Test(t, func(t *testing.T) {
 		s := newVirtualSite(t)
 		s.open()

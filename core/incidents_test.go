@@ -15,6 +15,7 @@ import (
 	"signalbox/core"
 	"signalbox/core/api"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/sample"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/internal/condition"
@@ -443,7 +444,7 @@ func TestEveryCodeHasATestOfItsRemedy(t *testing.T) {
 }
 
 func TestEveryConditionIsReported(t *testing.T) {
-	for _, x := range incidents {
+	for _, x := range sample.Of(t, incidents) {
 		t.Run(x.name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				s := newVirtualSite(t)

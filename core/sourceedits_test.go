@@ -14,6 +14,7 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/client/admin"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/suite"
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
 )
@@ -115,6 +116,7 @@ func TestAnEditThatTheRowsCannotFollowPollsFirst(t *testing.T) {
 }
 
 func TestARefusingSourceIsAskedLessOften(t *testing.T) {
+	suite.Slow(t)
 	for _, c := range []struct {
 		every, retryAfter string
 		status            int

@@ -21,6 +21,7 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/reference/rowsource"
 	"signalbox/deploy/dev/bubble"
+	"signalbox/deploy/dev/suite"
 	"signalbox/internal/condition"
 )
 
@@ -255,6 +256,7 @@ func TestRepeatedPollsWriteNothing(t *testing.T) {
 }
 
 func TestStatusNamesTheTableWhoseChangesFillHistory(t *testing.T) {
+	suite.Slow(t)
 	bubble.Test(t, func(t *testing.T) {
 		s := newVirtualSite(t)
 		s.cfg.History.Bytes = 64 << 20
