@@ -90,7 +90,7 @@ func (b *browser) table(id string) ([][]string, error) {
 // TestPage opens the live page of a demo in a real browser and reads its numbers.
 func TestPage(t *testing.T) {
 	suite.Part(t, "browser")
-	t.Parallel()
+	// Not parallel: the demo and its live page use CPU time until the test ends, so sharing the cores multiplies its cost.
 	const buses = 60
 	listen := devservices.FreeAddress(t)
 	dir := t.TempDir()
