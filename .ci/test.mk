@@ -16,9 +16,9 @@ SIM := ./simulator/clustersim
 SHARED := ./raftstore/... ./core/... ./edge/... ./sinks/... ./internal/mqttclient ./internal/certs ./internal/panics ./deploy/dev/bubble
 STEPS  := ./core/fsm ./core/catalog ./simulator/backfilltest
 SINGLE := ./core/recompute/matrix ./cmd/signalbox/discover/... ./edge/decode/... ./edge/session ./edge/wire ./edge/recording \
-	./edge/reduce/reducesql
+	./edge/reduce/... ./sinks/sqlite
 # LIGHT has long tests of sequential logic. They run without the detector, which gets the unit tests and those with MQTT.
-LIGHT  := ./core ./core/api ./core/history ./core/notify ./core/pgwire ./core/recompute/replay ./edge/reduce
+LIGHT  := ./core ./core/api ./core/history ./core/notify ./core/pgwire ./core/recompute/replay
 # The detector does not instrument these: they share nothing, and take up to five times as long under it.
 # None of them may use sync.Map, as modernc.org/sqlite does: the linker would keep that copy of its generic code for the
 # whole program, and the detector would report races in encoding/json. TestTheRaceDetectorSeesSyncMap checks that.
@@ -27,7 +27,7 @@ LIGHT  := ./core ./core/api ./core/history ./core/notify ./core/pgwire ./core/re
 ALONE := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory modernc.org/mathutil compress image regexp
 # Only these use Go's test cache. They start no process or server: TestCachedTestsStartNothing checks that.
 CACHED = $(call but,./engine/... $(STEPS) $(SINGLE) ./simulator/oracle/... ./internal/... ./cmd/signalbox/replay,\
-	./core/recompute/matrix ./internal/mqttclient ./internal/cqlclient ./internal/certs ./internal/panics)
+	./core/recompute/matrix ./internal/mqttclient ./internal/cqlclient ./internal/certs ./internal/panics ./sinks/sqlite)
 
 # $(call chosen,PATTERNS,EXCEPTIONS) lists the packages that have tests of the selected parts.
 marks   = $(PARTS:%=-e '^	suite\.Part.t, "%"') $(if $(call has,slow),-e '^	suite\.Slow') \
