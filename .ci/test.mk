@@ -2,12 +2,14 @@
 
 # Tests name their parts in calls of deploy/dev/suite. The other parts are stages, or select seeds.
 FIND := grep -rE --include='*_test.go' cmd core deploy edge engine internal raftstore simulator sinks
-PART ?= $(sort $(shell $(FIND) -ho -e '^	suite\.Part.t, "\w+' | cut -d'"' -f2)) sampled slow race lint sim cross nexmark
+PART ?= $(sort $(shell $(FIND) -ho -e '^	suite\.Part.t, "\w+' | cut -d'"' -f2)) sampled slow race lint cross nexmark \
+	$(if $(LONG),sim)
 # Packages that run at one time: most tests wait for a server or a timeout. JOBS=1 is for less than 8 GB of memory.
 JOBS ?= 3
 # make test integration is one run with the parts of both goals, so no test runs twice.
 goal   = $(filter $(1),$(MAKECMDGOALS))
-PARTS  = $(if $(call goal,test),unit$(if $(call goal,integration), $(PART)),$(PART))
+# LONG=1 adds the tests of these parts that call suite.Long.
+PARTS  = $(if $(call goal,test),unit$(if $(call goal,integration), $(PART)),$(PART))$(if $(LONG), long)
 has    = $(filter $(1),$(PARTS))
 
 E2E := ./cmd/signalbox/e2e
@@ -55,7 +57,7 @@ stages = status=0; for stage in $(1); do $(SUBMAKE) $$stage || status=1; done; e
 .PHONY: test integration phases first-lane second-lane deps deterministic servers race e2e lint scripts short-sim sim cross chaos nexmark
 
 test: phases ## unit tests, a short simulation and MQTT to an alert; needs only Go
-integration: phases ## everything else, installing what it needs; one part: PART=cassandra
+integration: phases ## all other parts, installing what they need; one part: PART=cassandra; before a release: LONG=1
 
 phases: $(if $(call goal,integration),deps) build
 	@rm -rf $(RESULTS)

@@ -38,6 +38,7 @@ func (p *process) rss() int64 {
 // taking new keys at their bound, count what they refuse, and continue with the keys they have; memory stays where the bound puts it.
 func TestChaosManyKeys(t *testing.T) {
 	suite.Part(t, "chaos")
+	suite.Long(t)
 	t.Parallel()
 	chaosOnly(t)
 	const messages, lines, bound = 400, 500, 50_000

@@ -60,6 +60,7 @@ func commute(region string, until time.Time) (readings []busReading) {
 
 func TestRegionsOnSpark(t *testing.T) {
 	suite.Part(t, "spark")
+	suite.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	cassandra, spark := devservices.CassandraAway(t), devservices.LaunchSpark(t, 2)

@@ -26,6 +26,7 @@ SELECT meter, max_by(wh, time) AS wh, sum(wh) AS total /* latest */ FROM STREAM 
 // TestChangesOnSpark generates three jobs, which changes.py runs in turn on one checkpoint.
 func TestChangesOnSpark(t *testing.T) {
 	suite.Part(t, "spark")
+	suite.Long(t)
 	t.Parallel()
 	cassandra := devservices.CassandraAway(t)
 	cassandra.Launch()

@@ -26,6 +26,9 @@ func TestUpgrade(t *testing.T) {
 }
 
 func upgrade(t *testing.T, from release) {
+	if from != lastRelease() {
+		suite.Long(t)
+	}
 	t.Parallel()
 	p := &pipeline{broker: devservices.Mosquitto(t), cluster: newCluster(t, coreNodes)}
 	p.older = from.build(t)

@@ -44,6 +44,15 @@ func Slow(t *testing.T) {
 	Part(t, "slow")
 }
 
+// Long leaves a test of a part out of make integration, unless that has LONG=1. It is for a test that takes minutes of
+// CPU time, and follows the call of Part.
+func Long(t *testing.T) {
+	t.Helper()
+	if !Selected("long") {
+		t.Skipf("%smake integration LONG=1 runs it", NotSelected)
+	}
+}
+
 // IsUnit reports whether t belongs to a test that has named no part. A benchmark is no unit test.
 func IsUnit(t testing.TB) bool {
 	_, isTest := t.(*testing.T)

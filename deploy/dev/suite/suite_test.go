@@ -16,6 +16,21 @@ func TestOnlySelectedPartsRun(t *testing.T) {
 	}
 }
 
+func TestALongTestNeedsItsPartAndLong(t *testing.T) {
+	for selected, want := range map[string]bool{"": true, "spark": false, "long": false, "spark long": true} {
+		t.Setenv(Variable, selected)
+		ran := false
+		t.Run(selected, func(t *testing.T) {
+			Part(t, "spark")
+			Long(t)
+			ran = true
+		})
+		if ran != want {
+			t.Errorf("with %q selected, the test ran: %v", selected, ran)
+		}
+	}
+}
+
 func TestATestWithoutAPartIsAUnitTest(t *testing.T) {
 	t.Setenv(Variable, "")
 	t.Cleanup(func() { assigned.Delete(t.Name()) })
