@@ -118,9 +118,12 @@ func TestTheAddressIsTheView(t *testing.T) {
 func TestYesterdayIsOneRowOfADailyTableInEveryZone(t *testing.T) {
 	suite.Part(t, "browser")
 	t.Parallel()
+
+	// Each day has its whole sum from midnight on, because a viewer's yesterday can be today in UTC.
 	var lines strings.Builder
-	for age := 96 * time.Hour; age >= 0; age -= time.Hour {
-		fmt.Fprintf(&lines, "meters,id=a kwh=1 %d\n", time.Now().Truncate(time.Hour).Add(-age).UnixNano())
+	today := time.Now().UTC().Truncate(24 * time.Hour)
+	for days := 4; days >= 0; days-- {
+		fmt.Fprintf(&lines, "meters,id=a kwh=24 %d\n", today.AddDate(0, 0, -days).UnixNano())
 	}
 
 	c, _ := shopOf(t, map[string]string{
