@@ -52,10 +52,9 @@ func TestTheDoctorFindsWhatLosesMessages(t *testing.T) {
 
 func TestTheDoctorProbesTheTopicsInEffect(t *testing.T) {
 	t.Parallel()
-	addr, _ := broker(t)
 	node := httptest.NewServer(http.NotFoundHandler())
 	defer node.Close()
-	cfg := testConfig(t, addr, node.Listener.Addr().String())
+	cfg := testConfig(t, "", node.Listener.Addr().String())
 	cfg.HTTP = ""
 	store, err := central.OpenStore(cfg.DataDir)
 	if err == nil {
@@ -66,6 +65,10 @@ func TestTheDoctorProbesTheTopicsInEffect(t *testing.T) {
 	}
 	expect := func(texts ...string) {
 		t.Helper()
+		// Each probe gets a new broker, because mochi can still be deleting one probe's session when the next one begins.
+		addr, _ := broker(t)
+		cfg.MQTT.Brokers = []string{addr}
+
 		got := fmt.Sprint(Diagnose(t.Context(), cfg))
 		for _, want := range texts {
 			if !strings.Contains(got, want) {
