@@ -2,13 +2,15 @@
 
 # Tests name their parts in calls of deploy/dev/suite. The other parts are stages, or select seeds.
 FIND := grep -rE --include='*_test.go' cmd core deploy edge engine internal raftstore simulator sinks
-PART ?= $(sort $(shell $(FIND) -ho -e '^	suite\.Part.t, "\w+' | cut -d'"' -f2)) sampled slow race lint cross nexmark \
-	$(if $(LONG),sim)
+NAMED = $(sort $(shell $(FIND) -ho -e '^	suite\.Part.t, "\w+' | cut -d'"' -f2))
+# These parts run only with LONG=1, or if PART names them.
+LONGEST := deploy package sim
+PART ?= $(filter-out $(if $(LONG),,$(LONGEST)),$(NAMED) sampled slow race lint sim cross nexmark)
 # Packages that run at one time: most tests wait for a server or a timeout. JOBS=1 is for less than 8 GB of memory.
 JOBS ?= 3
 # make test integration is one run with the parts of both goals, so no test runs twice.
 goal   = $(filter $(1),$(MAKECMDGOALS))
-# LONG=1 adds the tests of these parts that call suite.Long.
+# LONG=1 also adds the tests that call suite.Long, and all seeds.
 PARTS  = $(if $(call goal,test),unit$(if $(call goal,integration), $(PART)),$(PART))$(if $(LONG), long)
 has    = $(filter $(1),$(PARTS))
 
@@ -67,9 +69,9 @@ phases: $(if $(call goal,integration),deps) build
 # Two lanes of stages run side by side. The Spark jobs, browsers and simulated fleets of e2e use CPU time for as long as
 # they run, so they cost more in total if they have to share the cores. The stages beside e2e therefore have low priority.
 first-lane:
-	+@$(call stages,e2e $(call has,race))
+	+@$(call stages,e2e $(call has,race) $(if $(call has,unit),short-sim) $(call has,nexmark))
 second-lane:
-	+@$(call stages,deterministic $(call has,cross) servers $(if $(call has,unit),short-sim) $(call has,sim nexmark))
+	+@$(call stages,deterministic $(call has,cross) servers $(call has,sim))
 
 deps: ## install what make integration needs
 	@bash deploy/dev/install.sh $(PART)

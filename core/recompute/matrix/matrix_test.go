@@ -107,12 +107,12 @@ func TestMatrix(t *testing.T) {
 	suite.Part(t, "matrix")
 	projects := loadProjects(t)
 	verdicts := newVerdicts(t, projects)
-	for _, p := range projects {
+	for i, p := range projects {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
 			first, undisturbed := original.run(t, p)
 			references := map[reference]*ending{original: first}
-			for _, op := range operations {
+			for _, op := range operationsFor(i) {
 				t.Run(op.name, func(t *testing.T) {
 					if references[op.want] == nil {
 						references[op.want], _ = op.want.run(t, p)
@@ -123,6 +123,20 @@ func TestMatrix(t *testing.T) {
 			t.Run("rule", func(t *testing.T) { verdicts.judge(t, runRules(t, p, undisturbed.database.peaks)) })
 		})
 	}
+}
+
+// operationsFor returns the operations for the project with that index. Without LONG=1, make gives each project another
+// quarter of them, so every table and every operation is still tested.
+func operationsFor(project int) (some []operation) {
+	if suite.Selected("long") {
+		return operations
+	}
+
+	const stride = 4
+	for i := project % stride; i < len(operations); i += stride {
+		some = append(some, operations[i])
+	}
+	return some
 }
 
 func (op *operation) disturb(s *site) {
