@@ -45,11 +45,11 @@ func Slow(t *testing.T) {
 }
 
 // Long leaves a test of a part out of make integration, unless that has LONG=1. It is for a test that takes minutes of
-// CPU time, and follows the call of Part.
+// CPU time, and follows the call of Part. The summary of the run lists it as skipped.
 func Long(t *testing.T) {
 	t.Helper()
 	if !Selected("long") {
-		t.Skipf("%smake integration LONG=1 runs it", NotSelected)
+		t.Skip("it takes minutes: make integration LONG=1 runs it")
 	}
 }
 
